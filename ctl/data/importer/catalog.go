@@ -67,6 +67,8 @@ type Catalog struct {
 	// overwriting counts the rows of Repeated that directly follow a different row with their id, and the rows of
 	// Continued that could be such duplicates.
 	overwriting Tally
+	// oversized counts the rows that exceed the size limit of an item on their own. Value is the id.
+	oversized Tally
 	// omissions tallies the first continuation rows of untitled items, by the attributes that they leave empty.
 	omissions map[shape]Tally
 
@@ -135,7 +137,7 @@ func (f *File) Catalog() (*Catalog, error) {
 			last = row.Clone()
 		}
 		if err == nil {
-			_, err = e.line(row)
+			err = c.checkRow(e, row)
 		}
 		bad, refused := errors.AsType[*table.RowError](err)
 		if err != nil && !refused {
@@ -155,6 +157,17 @@ func (f *File) Catalog() (*Catalog, error) {
 			}
 		}
 	}
+}
+
+// checkRow returns a *table.RowError if row cannot be converted to a line, and records a row that the cluster will refuse for its size.
+func (c *Catalog) checkRow(e *encoder, row table.Row) error {
+	line, err := e.line(row)
+
+	mayBeOversized := c.mapping.Kind == Items && len(line) > api.MaxItemBytes
+	if mayBeOversized && len(appendObject(nil, row, c.mapping.isAttribute)) > api.MaxItemBytes {
+		c.oversized.add(row, c.mapping.idColumn())
+	}
+	return err
 }
 
 // entryOf describes the item with the given id as row alone defines it, and tallies its value types in c.kinds.
@@ -359,7 +372,7 @@ func (c *Catalog) count(matches func(entry) bool) (t Tally) {
 	return t
 }
 
-// Warnings returns warnings about continuation rows, duplicate ids, and items that look like variants of
+// Warnings returns warnings about oversized rows, continuation rows, duplicate ids, and items that look like variants of
 // other items.
 func (c *Catalog) Warnings() (warnings []string) {
 	warn := func(t Tally, noun, format string, args ...any) {
@@ -367,6 +380,7 @@ func (c *Catalog) Warnings() (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("%s (the first is %q on line %d): ", words.Plural(t.Count, noun), t.Value, t.Line)+fmt.Sprintf(format, args...))
 		}
 	}
+	warn(c.oversized, "oversized row", "the cluster refuses an item of more than %d bytes", api.MaxItemBytes)
 	warn(c.Continued, "continuation row", "each adds to the item above it; a column's first value becomes the attribute, and all its values are kept in %q, so filter by %[1]s.COLUMN (--repeated-ids)", variantsName)
 	if c.mapping.Kind != Items {
 		warn(c.Repeated, "repeated id", "only the last row of an item counts")

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tidaldb/tidal/daemon/api"
 )
 
 func catalog(t *testing.T, text string, choices Choices) *Catalog {
@@ -23,6 +25,16 @@ func TestCatalog_CountsOnlyItemsWithAParentAsVariants(t *testing.T) {
 	warnings := strings.Join(catalog(t, items, Choices{}).Warnings(), "\n")
 	if want := `2 variants (the first is "a-blue" on line 2)`; !strings.HasPrefix(warnings, want) {
 		t.Errorf("the warnings are %q, want %q", warnings, want)
+	}
+}
+
+func TestCatalog_WarnsOfARowThatIsTooLargeForAnItem(t *testing.T) {
+	largest := strings.Repeat("x", api.MaxItemBytes-len(`{"text":""}`))
+	c := catalog(t, "id,text\nfits,"+largest+"\nlarge,"+largest+"x\n", Choices{})
+
+	want := []string{`1 oversized row (the first is "large" on line 3): the cluster refuses an item of more than 65536 bytes`}
+	if got := c.Warnings(); !slices.Equal(got, want) {
+		t.Errorf("the warnings are %q, want %q", got, want)
 	}
 }
 

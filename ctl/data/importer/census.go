@@ -27,6 +27,7 @@ const (
 type census struct {
 	counts map[string]map[string]*valueCounts
 	items  uint64
+	texts  textCounts
 
 	// These are reused for all values.
 	input   bytes.Buffer
@@ -130,6 +131,7 @@ func (c *census) count(paths map[string]*valueCounts, path, value []byte) {
 	switch value[0] {
 	case '"':
 		counts.texts++
+		c.texts.add(value)
 	case 't', 'f':
 	default:
 		counts.numbers++
@@ -224,7 +226,7 @@ func (c *Comparison) isJudgedAsWhole(p pathChange) bool {
 	return p.path == "" || isGone || c.typeRemedy(p.attribute) != ""
 }
 
-// zeroed returns the paths with an amount that is rarely 0, but too often 0 in the file. It only examines a whole catalogue,
+// zeroed returns the paths with an amount that is usually not 0, but too often 0 in the file. It only examines a whole catalogue,
 // because a partial file may well list nothing but the items that have sold out.
 func (c *Comparison) zeroed() (changes []pathChange) {
 	m := c.file.mapping
@@ -233,7 +235,7 @@ func (c *Comparison) zeroed() (changes []pathChange) {
 	}
 
 	for p := range c.pathChanges() {
-		wasNonzero := isNearlyAll(p.before.nonzeros, p.before.values)
+		wasNonzero := 2*p.before.nonzeros > p.before.values
 		if wasNonzero && c.hasTooManyZeros(p) && !m.isOptional(p.name()) {
 			changes = append(changes, p)
 		}
@@ -246,8 +248,9 @@ func (c *Comparison) hasTooManyZeros(p pathChange) bool {
 		return false
 	}
 
-	// Much of the stock can sell out in a day, but a price of 0 gives an item away.
-	if !strings.Contains(strings.ToLower(p.name()), "price") {
+	// Much of the stock can sell out in a day, but a price of 0 gives an item away. If 0 is common already, it means "no such price".
+	isPrice := strings.Contains(strings.ToLower(p.name()), "price")
+	if !isPrice || !isNearlyAll(p.before.nonzeros, p.before.values) {
 		isUsual := 2*p.before.items > c.offers.items
 		return isUsual && p.after.nonzeros == 0
 	}

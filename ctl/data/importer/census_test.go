@@ -77,6 +77,21 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 	}
 }
 
+func TestComparison_DoubtsNoStockAtAllIfSomeItemsWereSoldOut(t *testing.T) {
+	const file = "id,stock,price\na,0,0\nb,0,0\nc,0,0\n"
+	comparison := catalog(t, file, Choices{DeleteMissing: true}).Compare()
+	comparison.Add("a", []byte(`{"stock":0,"price":0}`))
+	comparison.Add("b", []byte(`{"stock":7,"price":5}`))
+	comparison.Add("c", []byte(`{"stock":7,"price":5}`))
+
+	got := strings.Join(comparison.Doubts(nil), "; ")
+	for _, name := range []string{"stock", "price"} {
+		if want := fmt.Sprintf("3 of 3 values for %q would be 0", name); !strings.Contains(got, want) {
+			t.Errorf("the doubts are %q, want %q", got, want)
+		}
+	}
+}
+
 func TestComparison_DoubtsEmptyPricesThatBecomeZero(t *testing.T) {
 	const file = "id,sale_price\na,5\nb,0.00\nc,0.00\nd,0.00\n"
 	comparison := catalog(t, file, Choices{DeleteMissing: true}).Compare()

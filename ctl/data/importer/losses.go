@@ -276,6 +276,11 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.name(), words.Quote(p.name()))
 	}
 
+	if texts := &c.file.census.texts; c.garblesText() {
+		doubt("%s of %s with accents or other non-ASCII characters are garbled, as if a program had opened the file in the wrong encoding; export it again, or pass --replace to accept that",
+			words.Count(texts.garbled), words.Plural(texts.nonASCII, "value"))
+	}
+
 	lacking := maps.Clone(c.lacking)
 	for _, name := range c.stock.names() {
 		if column := c.respelled(name); column != "" {

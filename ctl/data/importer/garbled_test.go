@@ -1,0 +1,33 @@
+package importer
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestComparison_DoubtsGarbledText(t *testing.T) {
+	for name, c := range map[string]struct {
+		changed       int // of 20
+		before, after string
+		isDoubted     bool
+	}{
+		"read as Windows-1252":   {20, `"Provençal"`, `"ProvenÃ§al"`, true},
+		"a garbled apostrophe":   {20, `"Women’s"`, `"Womenâ€™s"`, true},
+		"read as Latin-1":        {20, `"Women’s"`, `"Women\u00e2\u0080\u0099s"`, true},
+		"Cyrillic":               {20, `"чай"`, `"Ñ‡Ð°Ð¹"`, true},
+		"replacement characters": {20, `"Provençal"`, `"Proven\ufffdal"`, true},
+		"in a list":              {20, `["crème"]`, `["crÃ¨me"]`, true},
+
+		"a few odd values":       {3, `"Provençal"`, `"ProvenÃ§al"`, false},
+		"garbled as before":      {20, `"ProvenÃ§al"`, `"ProvenÃ§al 2"`, false},
+		"repaired":               {20, `"ProvenÃ§al"`, `"Provençal"`, false},
+		"Portuguese in capitals": {20, `"São João"`, `"SÃO JOÃO"`, false},
+		"French quotation marks": {20, `"été"`, `"«\u00a0été\u00a0»"`, false},
+		"Japanese":               {20, `"緑茶"`, `"抹茶"`, false},
+	} {
+		got := doubtsAbout(t, Choices{}, 20, c.changed, `"title":`+c.before, `"title":`+c.after)
+		if strings.Contains(got, "wrong encoding") != c.isDoubted {
+			t.Errorf("%s: the doubts are %q", name, got)
+		}
+	}
+}
