@@ -55,14 +55,22 @@ func (c *Client) bestStatus(ctx context.Context) (api.Status, Source, error) {
 	if err != nil {
 		return s, source, err
 	}
-	if complete(s) {
+	if complete(s) && !mayHaveSplitHistory(s) {
 		return c.withUnfinalized(ctx, s), source, nil
 	}
 
 	asked := slices.IndexFunc(c.endpoints, func(u *url.URL) bool { return addressOf(u) == source.Endpoint })
-	best := decide(c.opinions(ctx, opinion{s, source, asked}))
+	all := c.opinions(ctx, opinion{s, source, asked})
+	best := all[0]
+	if !complete(s) {
+		best = decide(all)
+	}
 	if best.endpoint < len(c.endpoints) {
 		c.prefer(best.endpoint)
+	}
+
+	for _, other := range all {
+		addSplitHistory(&best.Status, other.Status)
 	}
 	return c.withUnfinalized(ctx, best.Status), best.source, nil
 }

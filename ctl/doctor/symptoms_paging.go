@@ -90,6 +90,22 @@ var pagingSymptoms = []Symptom{
 		}},
 	},
 	{
+		Name: "split_history", Severity: Page,
+		Reason:  api.ReasonSplitHistory,
+		Title:   "Members that a recovery gave up are running as a second cluster",
+		Means:   "This is a split brain. Those members have formed a majority of their own, or were recovered separately. Clients may be writing to both clusters, and the two cannot be merged. Only tidalctl detects this, and only if it has an endpoint in each.",
+		holds:   "no removed member leads a second cluster",
+		asks:    "a removed member leads a second cluster",
+		fails:   "{members} {leads|lead} a second cluster",
+		Command: "tidalctl explain split_history",
+		Steps: []string{
+			"choose the cluster to keep, and send all clients to it; to look at one of them: tidalctl --endpoint URL status",
+			"save the other cluster's writes in a new store: tidalctl --endpoint URL backup save STORE",
+			"stop all of the other cluster's members, move their data directories aside, and start them with --seed and --rejoin",
+			"repeat the writes and user deletions that only the other cluster received",
+		},
+	},
+	{
 		Name: "unresolved", Severity: Page,
 		Reason:  api.ReasonUnresolved,
 		Title:   "Replicas have diverged, and no majority agrees",

@@ -2,8 +2,10 @@ package verbs_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -109,5 +111,36 @@ func TestRecoverApply_RefusesWhileAGivenUpMemberRespondsToTheOperator(t *testing
 	exit, out, errs := run(t, []string{cutOff.url, memberWithoutLog(t, "3")}, "recover", "apply", file, "--confirm=us-west")
 	if exit != exitcode.Refused || !strings.Contains(errs, string(api.CodeStillAnswers)) || len(cutOff.got) > 0 {
 		t.Errorf("recover apply exits with %d after sending %d plans\n%s%s", exit, len(cutOff.got), out, errs)
+	}
+}
+
+func TestRecoverPlan_AsksBeforeItDiscardsTheLogOfAMemberThatCannotStart(t *testing.T) {
+	t.Parallel()
+	const inspection = `{"state":"broken","findings":[{"code":"corrupt_data_dir","detail":"votes is corrupt"}],"name":"us-east","id":%q,
+		"incarnation":"us-east","cluster_id":"c0ffee","group":"0","history":"0","term":7,"last":{"term":7,"index":%d},"commit_index":89}`
+
+	for name, c := range map[string]struct {
+		id    string
+		last  int // The survivor's log ends at 90.
+		flags []string
+		exit  int
+		says  string
+	}{
+		"a newer log":       {"1", 95, nil, exitcode.Refused, "it cannot be started (votes is corrupt)"},
+		"an accepted loss":  {"1", 95, []string{"--override=newer_log"}, exitcode.OK, "The writes that only us-east has"},
+		"an older log":      {"1", 89, nil, exitcode.OK, "survivor"},
+		"an unknown member": {"", 95, nil, exitcode.Refused, "no member can start"},
+	} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, "us-east.json")
+		if err := os.WriteFile(file, fmt.Appendf(nil, inspection, c.id, c.last), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		args := append([]string{"recover", "plan", "--out", filepath.Join(dir, "plan.json"), "--inspection", file}, c.flags...)
+		exit, out, errs := run(t, []string{survivor(t).url}, args...)
+		if exit != c.exit || !strings.Contains(out+errs, c.says) {
+			t.Errorf("%s: recover plan exits with %d\n%s%s", name, exit, out, errs)
+		}
 	}
 }

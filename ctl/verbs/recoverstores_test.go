@@ -151,6 +151,38 @@ func TestRecoverPlan_OffersNoRestoreFromAStoreThatIsBehind(t *testing.T) {
 	}
 }
 
+func TestRecoverPlan_RefusesIfTheStoreHasALaterRecovery(t *testing.T) {
+	t.Parallel()
+	store := storeWithErasures(t, recoveredCluster, 90)
+
+	// The index is below the survivor's, which proves nothing across a recovery.
+	recovered := snapshotOf(recoveredCluster, "02")
+	recovered.History = recoveredCluster + "00000001" + "0000000000000007"
+	recovered.Index = 80
+	recovered.Until = time.Date(2026, 12, 26, 14, 0, 0, 0, time.UTC)
+	if _, err := backup.Save(t.Context(), backup.Dir{Path: store}, recovered, one, recovered.Until, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	record := api.BackupRecord{SavedIn: api.SavedStore{At: time.Now(), Store: store}}
+	survivor := []string{survivorWithStores(t, record, false)}
+	file := filepath.Join(t.TempDir(), "plan.json")
+	restore := "tidalctl backup restore " + store + "@02"
+
+	exit, out, errs := run(t, survivor, "recover", "plan", "--out", file)
+	if exit != exitcode.Refused || !strings.Contains(errs, "newer_log") || !strings.Contains(errs, restore) {
+		t.Fatalf("recover plan: exit %d\n%s%s", exit, out, errs)
+	}
+
+	exit, out, errs = run(t, survivor, "recover", "plan", "--out", file, "--override=newer_log")
+	if exit != exitcode.OK || !strings.Contains(out, restore) {
+		t.Fatalf("recover plan with the override: exit %d\n%s%s", exit, out, errs)
+	}
+	if exit, out, errs := run(t, survivor, "recover", "apply", file, "--dry-run"); exit != exitcode.OK {
+		t.Errorf("recover apply --dry-run: exit %d\n%s%s", exit, out, errs)
+	}
+}
+
 func TestRecoverPlan_SaysWhyItCannotErase(t *testing.T) {
 	t.Parallel()
 	store := storeWithErasures(t, recoveredCluster, 95, lostDeletion)

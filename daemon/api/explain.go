@@ -169,7 +169,7 @@ func diskExplanations() []Explanation {
 			[]string{"start tidald with the original directory", "if the directory was moved and the original is gone: tidald adopt --data-dir DIR", newDir}},
 		{"corrupt_data_dir", start, "A file in the data directory is corrupt or missing",
 			"The `member` file holds the member's identity, and the `votes` file holds its votes. If either is lost, the member could vote twice in one term, so tidald does not start. A reseed does not help, because it does not restore votes. Nothing was changed.",
-			[]string{lookAtDisk, replace, newDir}},
+			[]string{lookAtDisk, replace, newDir, withoutMajority + " --inspection FILE, where FILE is the output of tidald inspect -o json DIR"}},
 		{CauseLostGroup, []string{AboutQuarantine, AboutStart}, "The replica's data is missing",
 			"The replica's log or state was deleted or moved, or is on a disk that is no longer mounted. A running member stops voting and serving, and a reseed cannot help it. Its queued ack=local writes last only as long as its process. A stopped member does not start if the rest of its directory is still there.",
 			[]string{"if the data was only moved: move it back, and restart tidald", lookAtDisk, replace, newDir, withoutMajority}},

@@ -128,11 +128,12 @@ type Reason struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// The codes of reasons, worst first. The first four make the health critical.
+// The codes of reasons, worst first. The first five make the health critical.
 const (
 	ReasonNoLeader     = "no_leader"
 	ReasonNoQuorum     = "no_quorum"
 	ReasonOtherCluster = "other_cluster"
+	ReasonSplitHistory = "split_history" // only clients detect it
 	ReasonNoCopy       = "shard_unavailable"
 	ReasonQuarantined  = "member_quarantined"
 	ReasonUnreachable  = "member_unreachable"

@@ -112,7 +112,7 @@ func planFrom(best api.RecoverView, views []api.RecoverView, nonce uint64, at ti
 	case answer == 1 && voters == 1:
 		return api.RecoverPlan{}, errors.New("the only voter is available, which is a majority: start it, and it will become the leader")
 	case answer > voters/2:
-		return api.RecoverPlan{}, fmt.Errorf("%d of %d voters are available, which is a majority: start them, and they will elect a leader", answer, voters)
+		return api.RecoverPlan{}, fmt.Errorf("%d of %d voters are available, which is a majority: start them and let them reach each other, and they will elect a leader", answer, voters)
 	case len(p.GivesUp) == 0 && p.Quarantine == "":
 		return api.RecoverPlan{}, errors.New("no member is lost")
 	}

@@ -45,6 +45,11 @@ func blockers() []Remedy {
 			find:    secondCluster,
 		},
 		{
+			Code: "split_history", Kind: Outside, Symptom: "Members that a recovery gave up are running as a second cluster (split brain).",
+			Action: "Two clusters accept writes, so choose one and stop the other", Lead: "Steps:", Command: "tidalctl explain split_history",
+			find: reason(api.ReasonSplitHistory),
+		},
+		{
 			Code: "restoring", Kind: Wait, Symptom: "One member is restoring a backup, or the other voters are fetching the restored data.", Within: 2 * time.Hour,
 			Action: "{member} is {value}", Example: "restoring a backup", Lead: "To wait for it:", Command: "tidalctl wait --for=healthy --timeout 2h",
 			find: restoring, timed: true,

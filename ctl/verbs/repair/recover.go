@@ -2,7 +2,6 @@ package repair
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -129,7 +128,7 @@ member's name, join with an empty data directory and --rejoin.
 
 A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
 is possible: if a majority of the old members start up on their own, they can elect a leader
-and accept writes, which will be lost. Keep those machines off, or delete their data
+and accept writes, which will be lost. If one of them is recovered too, it never stops. Keep those machines off, or delete their data
 directories and join them again.
 
 If FILE is "-", the plan is read from standard input, and you must pass the survivor's name
@@ -201,6 +200,9 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	answer := search.complete(ctx, f, c, p, views, running)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctl.Failed(notMade, context.Cause(ctx))
+	}
+	if err := refuseSecondRecovery(p, answer.Stores, override); err != nil {
+		return ctl.Failed(notMade, err)
 	}
 
 	if err := writePlan(f.IO.Out, file, answer.Plan); err != nil {
@@ -292,57 +294,6 @@ func writePlan(stdout io.Writer, path string, p api.RecoverPlan) error {
 		err = closed
 	}
 	return err
-}
-
-// readInspections reads "tidald inspect" output for members that cannot be started. It rejects a data
-// directory that was in use, because the running process must be queried instead. It also rejects one that is
-// fenced, or has any problem besides a corrupt state: the plan must give up that member unless it responds.
-func readInspections(streams *iostreams.Streams, files []string) ([]api.RecoverView, error) {
-	var views []api.RecoverView
-	for _, path := range files {
-		b, name, err := readInput(streams, path)
-		if err != nil {
-			return nil, err
-		}
-		for d, more := json.NewDecoder(bytes.NewReader(b)), true; more; more = d.More() {
-			v, err := nextInspection(d, name)
-			if err != nil {
-				return nil, err
-			}
-			views = append(views, v)
-		}
-	}
-	return views, nil
-}
-
-// inspectionFinding is a problem that "tidald inspect" has found.
-type inspectionFinding struct {
-	Code string `json:"code"`
-}
-
-// nextInspection decodes and validates one inspection from d. name identifies the input in errors.
-func nextInspection(d *json.Decoder, name string) (api.RecoverView, error) {
-	var v struct {
-		State    string              `json:"state"`
-		Pending  string              `json:"latched"`
-		Findings []inspectionFinding `json:"findings"`
-		api.RecoverView
-	}
-	err := d.Decode(&v)
-
-	isOtherProblem := func(f inspectionFinding) bool { return f.Code != "state_error" }
-	v.StateUnreadable = len(v.Findings) > 0 && !slices.ContainsFunc(v.Findings, isOtherProblem)
-	hasUsableLog := v.State == "sound" || v.StateUnreadable
-
-	switch {
-	case err != nil || v.State == "":
-		return v.RecoverView, kit.BadArgument(name+" is not the output of tidald inspect -o json", "tidald inspect -o json DIR")
-	case v.State == "in_use":
-		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes %s while it was running: stop it and inspect it again, or make sure that it responds", name, v.Name)}
-	case !hasUsableLog, v.Pending == "amnesia", v.Pending == "former_history", v.Pending == api.CauseForked:
-		return v.RecoverView, &cmderr.RefusedError{Code: "no_plan", Detail: fmt.Sprintf("%s describes a directory that cannot be used (%s); start its member so that the plan can use what is intact, or leave out this file to give the member up", name, cmp.Or(v.Pending, v.State)), Try: []string{"tidald inspect DIR"}}
-	}
-	return v.RecoverView, nil
 }
 
 func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string) error {

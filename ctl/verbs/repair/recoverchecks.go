@@ -151,8 +151,8 @@ func storesCheck(ctx context.Context, f *kit.Factory, p api.RecoverPlan, running
 	defer cancel()
 
 	// Without CanErase, the reader only finds where each store ends.
-	known := api.RecoverView{ClusterID: p.ClusterID, History: p.HistoryWas, Last: api.EntryRef{Index: max(p.End().Index, p.StoreIndex)}}
-	reader := storeReader{f: f, survivor: known}
+	known := api.RecoverView{ClusterID: p.ClusterID, History: p.HistoryWas, Last: p.End()}
+	reader := storeReader{f: f, survivor: known, seen: p.StoreIndex}
 
 	check := kit.Passed("stores", "no backup store is known to have writes that the plan has not seen")
 	for _, r := range reader.readAll(ctx, storeSearch{}.places(f, p, running)) {

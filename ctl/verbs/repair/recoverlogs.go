@@ -120,6 +120,9 @@ func extendPlan(ctx context.Context, f *kit.Factory, p api.RecoverPlan, source a
 
 // readLog returns the entries of source's log that survivor lacks.
 func readLog(ctx context.Context, f *kit.Factory, source, survivor api.RecoverView) (api.RecoverLog, error) {
+	if q := source.Quarantine; !source.Running && q != nil && preventsStart(q.Cause) {
+		return api.RecoverLog{}, fmt.Errorf("it cannot be started (%s)", q.Detail)
+	}
 	if !source.Running {
 		return api.RecoverLog{}, errors.New("it is not running; start it, even though its state is corrupt, and make a new plan")
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
@@ -99,6 +100,8 @@ type storeAhead struct {
 	Until time.Time `json:"until,omitzero"`
 	// Restore is the command that prints the steps to restore the cluster to there.
 	Restore string `json:"restore"`
+	// Recovered is set if the writes are from a history that another recovery has begun without the survivor.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // storeReader compares backup stores with the disk of a plan's survivor.
@@ -106,6 +109,8 @@ type storeReader struct {
 	f        *kit.Factory
 	keys     stores.Keys
 	survivor api.RecoverView
+	// seen is the index up to which the stores' writes are already known, and so are not reported again.
+	seen uint64
 }
 
 // readAll reads the stores concurrently, and returns after the timeout at the latest.
@@ -178,9 +183,7 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 	if err != nil {
 		return err
 	}
-	if end, ok := archive.Furthest(history, catalog.Backups, log); ok && end.Range.LastIndex > r.survivor.Last.Index {
-		report.Ahead = &storeAhead{Index: end.Range.LastIndex, Until: end.Range.To, Restore: r.restoreCommand(report.Store, end)}
-	}
+	report.Ahead = r.ahead(report.Store, history, catalog.Backups, log)
 
 	if !r.survivor.CanErase {
 		return nil
@@ -190,6 +193,49 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 		return err
 	}
 	return r.readErasures(ctx, store, history, report)
+}
+
+// ahead returns the end of the store at place if it has writes that the survivor, which belongs to history, lacks. backups
+// must be in the store's order.
+func (r storeReader) ahead(place, history string, backups []backup.Backup, log []archive.Segment) *storeAhead {
+	known := max(r.survivor.Last.Index, r.seen)
+
+	// Indexes mean nothing across a recovery, and the survivor has none of the writes after it.
+	newest := slices.IndexFunc(backups, func(b backup.Backup) bool { return b.ClusterID == r.survivor.ClusterID })
+	isRecovered := newest >= 0 && isRecoveredWithout(backups[newest].History, history)
+	if isRecovered {
+		history = backups[newest].History
+		known = r.seen
+	}
+
+	end, ok := archive.Furthest(history, backups, log)
+	if !ok || end.Range.LastIndex <= known {
+		return nil
+	}
+	return &storeAhead{Index: end.Range.LastIndex, Until: end.Range.To, Restore: r.restoreCommand(place, end), Recovered: isRecovered}
+}
+
+// isRecoveredWithout reports whether the history named stored began with a recovery that is not in the past of own.
+func isRecoveredWithout(stored, own string) bool {
+	epoch := ident.EpochOf(stored)
+	return stored != own && epoch > 0 && epoch >= ident.EpochOf(own)
+}
+
+// refuseSecondRecovery returns a refusal if a store shows that the cluster has been recovered without p's survivor, unless
+// override accepts the loss of that cluster's writes.
+func refuseSecondRecovery(p api.RecoverPlan, reports []storeReport, override []string) error {
+	i := slices.IndexFunc(reports, func(r storeReport) bool { return r.Ahead != nil && r.Ahead.Recovered })
+	if i < 0 || slices.Contains(override, checkNewerLog) {
+		return nil
+	}
+
+	r := reports[i]
+	return &cmderr.RefusedError{
+		Code: checkNewerLog, Try: []string{r.Ahead.Restore},
+		Detail: fmt.Sprintf("the cluster has already been recovered without %s, and the backup store %s has its writes up to %s. "+
+			"If that cluster still runs, use it. Otherwise restore from the store. To recover without those writes, pass --override=%s",
+			p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkNewerLog),
+	}
 }
 
 // decrypted returns store, which was opened at place without keys, in a form whose contents can be read.
