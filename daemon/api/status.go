@@ -47,7 +47,8 @@ type Status struct {
 	Quorum Quorum    `json:"quorum"`
 	// Settling is a change of the voters that is not finished, as the leader sees it; null: none is known.
 	Settling *Settling `json:"settling"`
-	// Tombstones are the members that were removed and do not know it yet, as far as is known here.
+	// Tombstones are the members that were removed and do not know it yet, as far as is known here. While a recovery has
+	// left fewer than three voters, they also include the others that it gave up.
 	Tombstones []Tombstone `json:"tombstones"`
 	Regions    []Region    `json:"regions"`
 	// BadLinks are the links between running members that do not work as they should. Blamed is the member that all of them share

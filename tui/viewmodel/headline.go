@@ -31,7 +31,7 @@ func (b *builder) headline() []string {
 		return []string{fmt.Sprintf("%s was left behind in term %d.", st.Observer, st.Term), "Ask another member."}
 	case q.Voters == 0:
 		return []string{"The cluster has not been initialized yet."}
-	case b.verdict.Next.Code == api.ReasonOtherCluster:
+	case b.verdict.Next.Code == api.ReasonOtherCluster, b.verdict.Next.Code == api.ReasonSplitHistory:
 		return []string{"There is a second cluster.", "Clients may get the wrong data."}
 	case b.verdict.MinorityView && !refusedByAll(st):
 		return []string{"Writes have stopped here.", fmt.Sprintf("%d of %d voters are up; others may be working.", q.Up, q.Voters)}

@@ -87,7 +87,7 @@ func membersView(j kit.Judged, wide bool) output.View {
 	}
 	for _, t := range s.Tombstones {
 		// The advice says what to do, but a member that has not heard of its removal may still be queueing writes.
-		if t.Notified && slices.Contains(j.Verdict.Next.Members, t.Name) {
+		if t.Acked || t.Notified && slices.Contains(j.Verdict.Next.Members, t.Name) {
 			continue
 		}
 		v.Notes = append(v.Notes, fmt.Sprintf("removed  %s, member %s: %s", t.Name, t.ID, tombstoneText(t, s)))

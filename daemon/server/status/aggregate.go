@@ -195,7 +195,7 @@ func aggregate(observer string, rows []Report, now time.Time) api.Status {
 }
 
 // changes adds what the leader reports about the membership: learners that are no voters yet, a change that has not
-// settled, and, from the newest roster of any member, the drains and the members that have not received the notice of their removal.
+// settled, and, from the newest roster of any member, the drains and the open removals.
 func (v *view) changes(s *api.Status) {
 	var newest *api.Roster
 	for i := range v.rows {
@@ -218,11 +218,7 @@ func (v *view) changes(s *api.Status) {
 	if newest == nil {
 		return
 	}
-	for _, t := range newest.Tombstones {
-		if !t.Acked {
-			s.Tombstones = append(s.Tombstones, t)
-		}
-	}
+	s.Tombstones = append(s.Tombstones, openRemovals(*newest)...)
 
 	// Without a leader, nobody removes an expired drain from the roster.
 	for _, d := range newest.Drains {

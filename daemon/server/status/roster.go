@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -88,4 +89,25 @@ func ClusterText(id ident.ClusterID) string {
 		return ""
 	}
 	return id.String()
+}
+
+// openRemovals returns the tombstones in r that still need an operator: those that their members have not confirmed, and
+// those of a recovery from which the cluster has not grown back to three voters.
+func openRemovals(r api.Roster) []api.Tombstone {
+	const wantedVoters = 3
+	if len(r.Tombstones) == 0 {
+		return nil
+	}
+
+	latest := slices.MaxFunc(r.Tombstones, func(a, b api.Tombstone) int { return a.RemovedAt.Compare(b.RemovedAt) }).RemovedAt
+	isEarlier := func(t api.Tombstone) bool { return t.RemovedAt.Before(latest) }
+	lastRemoved := slices.DeleteFunc(slices.Clone(r.Tombstones), isEarlier)
+	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m api.Member) bool { return m.Role != api.RoleVoter })
+
+	// Only a recovery removes several members at once. After any later removal, the cluster's size is the operator's choice.
+	isRebuilding := len(lastRemoved) > 1 && len(voters) < wantedVoters
+
+	return slices.DeleteFunc(slices.Clone(r.Tombstones), func(t api.Tombstone) bool {
+		return t.Acked && (!isRebuilding || isEarlier(t))
+	})
 }
