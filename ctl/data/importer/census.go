@@ -27,7 +27,6 @@ const (
 type census struct {
 	counts map[string]map[string]*valueCounts
 	items  uint64
-	texts  textCounts
 
 	// These are reused for all values.
 	input   bytes.Buffer
@@ -39,6 +38,7 @@ type valueCounts struct {
 	items, lastItem        uint64 // the number of items that have a value, and the last of them
 	values, numbers, texts uint64
 	zeros, nonzeros        uint64 // amounts, whether they are numbers or text
+	textCounts
 }
 
 // add counts the value of one of the current item's attributes. It must be valid JSON.
@@ -128,10 +128,10 @@ func (c *census) count(paths map[string]*valueCounts, path, value []byte) {
 	}
 
 	counts.values++
+	counts.add(value)
 	switch value[0] {
 	case '"':
 		counts.texts++
-		c.texts.add(value)
 	case 't', 'f':
 	default:
 		counts.numbers++
@@ -184,7 +184,7 @@ func (c *Comparison) nestedNumbersAsText() (fields []string) {
 	for p := range c.pathChanges() {
 		wasNumber := isNearlyAll(p.before.numbers, p.before.values)
 		isText := p.after.values > 0 && isNearlyAll(p.after.texts, p.after.values)
-		newTexts := p.after.texts - min(p.after.texts, p.before.texts)
+		newTexts := excess(p.after.texts, p.before.texts)
 		if p.path != "" && wasNumber && (isText || c.exceedsLimit(newTexts, p.before.values, p.before.values)) {
 			fields = append(fields, p.name())
 		}
@@ -205,7 +205,7 @@ func (c *Comparison) emptiedFields() (losses []string) {
 		}
 
 		// New items can make up for lost values, so this is a lower bound.
-		losing := p.before.items - min(p.before.items, p.after.items)
+		losing := excess(p.before.items, p.after.items)
 		losesMost := losing >= minMassLoss && 2*losing > c.Existing
 		if losesMost || c.exceedsLimit(losing, p.before.items, c.Existing) {
 			losses = append(losses, fmt.Sprintf("%s of %s would lose their value for %q",
@@ -255,7 +255,7 @@ func (c *Comparison) hasTooManyZeros(p pathChange) bool {
 		return isUsual && p.after.nonzeros == 0
 	}
 
-	newZeros := p.after.zeros - min(p.after.zeros, c.storedZeros(p))
+	newZeros := excess(p.after.zeros, c.storedZeros(p))
 	all := max(p.after.values, c.offers.items)
 	return 2*newZeros > all || c.exceedsLimit(newZeros, all, all)
 }

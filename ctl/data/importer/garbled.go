@@ -4,62 +4,117 @@ import (
 	"bytes"
 	"encoding/json/jsontext"
 	"slices"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
 )
 
-// A program that opens an export in the wrong encoding and saves it again produces valid UTF-8 with ruined text, or mojibake:
-// "Provençal" becomes "ProvenÃ§al". That happens to the whole file, which tells it apart from one odd value.
+// A program that opens an export and saves it again can leave a valid file with ruined values. In the wrong encoding,
+// "Provençal" becomes "ProvenÃ§al" or "Proven?al", and a spreadsheet rounds a barcode to "4.00E+12". That happens to a whole
+// file or column, which tells it apart from one odd value.
 
-// textCounts counts the strings that have characters outside ASCII, and the garbled ones among them.
+// legacyEncodings are the single-byte encodings that Windows, macOS and the Windows console assume for a file. Code page 866
+// is left out, because ordinary Russian words are often valid UTF-8 in it.
+var legacyEncodings = []*charmap.Charmap{
+	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254, charmap.Windows1255,
+	charmap.Windows1256, charmap.Windows1257, charmap.Windows1258, charmap.Windows874, charmap.Macintosh,
+	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852,
+}
+
+// textCounts counts the values that show whether a column has been garbled.
 type textCounts struct {
-	nonASCII, garbled uint64
-
-	// These are reused for all strings.
-	text, encoded []byte
+	nonASCII, mojibake uint64 // strings with characters outside ASCII, and the garbled ones among them
+	questionMarks      uint64 // ASCII strings with a question mark, which an encoder writes for a character that it lacks
+	exponents          uint64 // values in a spreadsheet's scientific notation
 }
 
-// add counts a JSON string.
+// add counts a JSON scalar.
 func (c *textCounts) add(value []byte) {
-	if bytes.Contains(value, []byte(`\u`)) {
-		c.text, _ = jsontext.AppendUnquote(c.text[:0], value) // Invalid UTF-8 is replaced.
-		value = c.text
+	if len(value) <= maxAmountLength && bytes.Contains(value, []byte("E+")) {
+		c.exponents++
 	}
-	if !slices.ContainsFunc(value, func(b byte) bool { return b >= utf8.RuneSelf }) {
-		return
+	if bytes.Contains(value, []byte(`\u`)) {
+		value, _ = jsontext.AppendUnquote(nil, value) // Invalid UTF-8 is replaced.
 	}
 
-	c.nonASCII++
-	if bytes.ContainsRune(value, utf8.RuneError) || c.isDoubleEncoded(value) {
-		c.garbled++
+	start := slices.IndexFunc(value, func(b byte) bool { return b >= utf8.RuneSelf })
+	switch {
+	case start >= 0:
+		c.nonASCII++
+		if isMojibake(value[start:]) {
+			c.mojibake++
+		}
+	case bytes.ContainsRune(value, '?'):
+		c.questionMarks++
 	}
 }
 
-// isDoubleEncoded reports whether text is UTF-8 that was decoded as Windows-1252 or Latin-1. Encoding it again then gives valid
-// UTF-8, which real text almost never does.
-func (c *textCounts) isDoubleEncoded(text []byte) bool {
-	c.encoded = c.encoded[:0]
-	for _, r := range string(text) {
-		b, ok := charmap.ISO8859_1.EncodeRune(r)
-		if !ok {
-			b, ok = charmap.Windows1252.EncodeRune(r)
+// isMojibake reports whether text has a replacement character, or begins with UTF-8 that was decoded in a legacy encoding.
+func isMojibake(text []byte) bool {
+	return bytes.ContainsRune(text, utf8.RuneError) ||
+		slices.ContainsFunc(legacyEncodings, func(encoding *charmap.Charmap) bool { return encodesToUTF8(text, encoding) })
+}
+
+// encodesToUTF8 reports whether the first character of text and those after it form a multi-byte UTF-8 sequence in encoding.
+// Real text rarely does.
+func encodesToUTF8(text []byte, encoding *charmap.Charmap) bool {
+	encoded := make([]byte, 0, utf8.UTFMax)
+	for len(text) > 0 && !utf8.FullRune(encoded) {
+		r, size := utf8.DecodeRune(text)
+		text = text[size:]
+
+		// Decoders pass the bytes that an encoding leaves undefined through as control characters, as Latin-1 does.
+		b, ok := encoding.EncodeRune(r)
+		if unicode.IsControl(r) {
+			b, ok = byte(r), true
 		}
 		if !ok {
 			return false
 		}
-		c.encoded = append(c.encoded, b)
+		encoded = append(encoded, b)
 	}
-	return utf8.Valid(c.encoded)
+	return utf8.Valid(encoded)
 }
 
-func (c *textCounts) isMostlyGarbled() bool {
-	return c.garbled >= minMassLoss && 2*c.garbled > c.nonASCII
-}
-
-// garblesText reports whether the file would replace sound text with mojibake.
+// garblesText reports whether the file would ruin most of the stored text that has characters outside ASCII.
 func (c *Comparison) garblesText() bool {
-	stored := &c.census.texts
-	hasSoundText := 2*stored.garbled < stored.nonASCII
-	return hasSoundText && c.file.census.texts.isMostlyGarbled()
+	var before, after textCounts
+	var replaced uint64 // the values whose characters have turned into question marks
+
+	for p := range c.pathChanges() {
+		if p.after.values == 0 {
+			continue
+		}
+
+		before.nonASCII += p.before.nonASCII
+		before.mojibake += p.before.mojibake
+		after.nonASCII += p.after.nonASCII
+		after.mojibake += p.after.mojibake
+		replaced += min(excess(p.before.nonASCII, p.after.nonASCII), excess(p.after.questionMarks, p.before.questionMarks))
+	}
+	if before.nonASCII == 0 {
+		return false
+	}
+	if replaced >= minMassLoss && 2*replaced > before.nonASCII {
+		return true
+	}
+
+	// Some short words look garbled, such as the Ukrainian "Ні", so only the increase counts.
+	share := func(c textCounts) float64 { return float64(c.mojibake) / float64(c.nonASCII) }
+	return after.mojibake >= minMassLoss && share(after)-share(before) > 0.5
 }
+
+// roundedFields returns the paths at which most values would turn into scientific notation.
+func (c *Comparison) roundedFields() (fields []string) {
+	for p := range c.pathChanges() {
+		rounded := p.after.exponents
+		if p.before.exponents == 0 && rounded >= minMassLoss && 2*rounded > p.after.values {
+			fields = append(fields, p.name())
+		}
+	}
+	return fields
+}
+
+// excess returns by how much a exceeds b, or 0.
+func excess(a, b uint64) uint64 { return a - min(a, b) }

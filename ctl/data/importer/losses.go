@@ -276,9 +276,11 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.name(), words.Quote(p.name()))
 	}
 
-	if texts := &c.file.census.texts; c.garblesText() {
-		doubt("%s of %s with accents or other non-ASCII characters are garbled, as if a program had opened the file in the wrong encoding; export it again, or pass --replace to accept that",
-			words.Count(texts.garbled), words.Plural(texts.nonASCII, "value"))
+	if c.garblesText() {
+		doubt("most text with accents or other non-ASCII characters would be garbled, as if the file had been read or saved in the wrong encoding; check the export and --encoding, or pass --replace to accept that")
+	}
+	if paths := c.roundedFields(); paths != nil {
+		doubt("most values for %s would be in scientific notation, in which a spreadsheet drops the digits of long codes; export the file again, or pass --replace to accept that", quoted(paths))
 	}
 
 	lacking := maps.Clone(c.lacking)
