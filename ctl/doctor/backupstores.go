@@ -207,8 +207,8 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		return BackupStore{State: StoreUnknown, Detail: noLeader}
 	case agents.isAhead:
 		return BackupStore{State: StoreFailing, Detail: failures, cure: cure{
-			"The store has writes that these members lack. To see how to restore them:",
-			"tidalctl backup restore " + words.Quote(p.Store),
+			"The store has writes that these members lack. To choose between the two:",
+			"tidalctl explain backups_stopped",
 		}}
 	case isTakenOver:
 		detail := fmt.Sprintf("cluster %.8s has taken the store over, so this cluster is no longer backed up to it", agents.owner)

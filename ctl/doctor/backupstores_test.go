@@ -147,7 +147,7 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 		{"a store that has lost writes of the cluster", func(b *backedUp) {
 			b.lose(time.Second)
 			b.offer("b", api.StoreOffer{Failure: "the logs differ", Ahead: true})
-		}, doctor.StoreFailing, doctor.Ticket, "the logs differ", "tidalctl backup restore '/my backups'"},
+		}, doctor.StoreFailing, doctor.Ticket, "the logs differ", "tidalctl explain backups_stopped"},
 		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", disable},
 		{"a store that was just taken over", func(b *backedUp) {
 			b.lose(time.Second)

@@ -103,6 +103,7 @@ var pagingSymptoms = []Symptom{
 			"save the other cluster's writes in a new store: tidalctl --endpoint URL backup save STORE",
 			"stop all of the other cluster's members, move their data directories aside, and start them with --seed and --rejoin",
 			"repeat the writes and user deletions that only the other cluster received",
+			"if the other cluster has written to the backup store, use a new one: tidalctl backup enable NEW_STORE",
 		},
 	},
 	{

@@ -49,7 +49,7 @@ func (c *cluster) act(next verdict.Advice) (acted bool) {
 		}
 		return acted
 	}
-	if next.Code == "data_elsewhere" { // The advice cannot name the members that have the data.
+	if next.Code == "data_elsewhere" || next.Code == "data_down" { // The advice cannot tell which members have the data.
 		for _, m := range c.machines {
 			acted = c.revive(m) || acted
 		}

@@ -246,7 +246,7 @@ func mayLose(v api.RecoverView, voters int) []string {
 
 		// A later leader may have replaced the survivor's uncommitted entries with acknowledged ones.
 		certain := min(v.CommitIndex, v.Last.Index)
-		lines = append(lines, fmt.Sprintf("Writes after index %d, if %s acknowledged them without %s. It is unknown whether there are any.", certain, quorum, v.Name))
+		lines = append(lines, fmt.Sprintf("Writes after index %d, if %s acknowledged them without %s.", certain, quorum, v.Name))
 	}
 	if mayBeWrong(v) {
 		lines = append(lines, fmt.Sprintf("Any data on %s may be wrong: it is quarantined (%s: %s).", v.Name, v.Quarantine.Cause, v.Quarantine.Detail))

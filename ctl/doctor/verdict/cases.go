@@ -71,6 +71,13 @@ func awaitedCluster(s *situation) (f *found) {
 	return f
 }
 
+// silentWithData finds the members that do not respond while the others wait for their cluster with empty disks, unless a
+// member with data has contacted those.
+func silentWithData(s *situation) *found {
+	wasCalled := slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Identity != nil && len(r.Identity.Callers) > 0 })
+	return when(awaitedCluster(s) != nil && !wasCalled, among(s.members(silent)))
+}
+
 // unpermittedCluster finds members that only lack permission to bootstrap: all of them respond with empty
 // disks, and no member with data has contacted them.
 func unpermittedCluster(s *situation) *found {

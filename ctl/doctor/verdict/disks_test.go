@@ -110,6 +110,21 @@ func TestNext_NamesThePermissionThatANewClusterLacks(t *testing.T) {
 	}
 }
 
+func TestNext_StartsTheMemberThatEmptyDisksWaitFor(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "c", "refused", 0)
+	s.ClusterID, s.Leader = "", nil
+	scenes.Because(&s, api.HealthCritical, api.ReasonNoLeader, "", "")
+	for _, name := range []string{"a", "b"} {
+		scenes.Row(&s, name).Identity = &api.Identity{Declared: true, JoinsOnly: true}
+	}
+
+	if v := verdict.OfStatus(s); len(v.Steps) != 1 || !strings.Contains(v.Next.Text, "Start tidald on c") {
+		t.Errorf("the advice is %+v", v.Steps)
+	}
+}
+
 func TestNext_NamesALoopbackAddressBesideOtherHosts(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

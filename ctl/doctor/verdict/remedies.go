@@ -87,6 +87,11 @@ func blockers() []Remedy {
 			find:    loopbackBesideOthers,
 		},
 		{
+			Code: "data_down", Kind: Outside, Symptom: "All reachable members have empty disks, and a member that may have the data is not responding.",
+			Action: "These disks are empty. Start tidald on {members}", Lead: "If it has no data:", Command: "tidalctl backup restore --help",
+			find: silentWithData,
+		},
+		{
 			Code: "data_elsewhere", Kind: Outside, Symptom: "All reachable members have empty disks and are waiting for an existing cluster.",
 			Action: "These disks are empty", Lead: "Ask a member with the data; if there is none, restore:",
 			Command: "tidalctl --endpoint URL status",

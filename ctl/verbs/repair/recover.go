@@ -128,7 +128,8 @@ member's name, join with an empty data directory and --rejoin.
 
 A removed member stops as soon as it contacts the recovered cluster. Until then, split brain
 is possible: if a majority of the old members start up on their own, they can elect a leader
-and accept writes, which will be lost. If one of them is recovered too, it never stops. Keep those machines off, or delete their data
+and accept writes, which will be lost. If one of them is recovered too, either cluster may
+stop the other, or both may keep running. Keep those machines off, or delete their data
 directories and join them again.
 
 If FILE is "-", the plan is read from standard input, and you must pass the survivor's name
@@ -328,6 +329,9 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 			What: "it is unknown whether the cluster was recovered", Err: err, Effect: api.EffectUnknown, Exit: exitcode.Unknown,
 			Try: []string{"tidalctl recover apply " + words.Quote(file)},
 		}
+	}
+	if refused, ok := errors.AsType[*client.ProblemError](err); ok && refused.Problem.Code == api.CodeNotReady {
+		refused.Problem.Detail += "; the survivor may be applying a colleague's plan"
 	}
 	if err != nil {
 		return ctl.Failed(notDone, err)

@@ -33,7 +33,7 @@ func CheckNotAbandoned(s api.Snapshot, backups []backup.Backup) error {
 	for _, b := range backups {
 		if b.ClusterID == s.ClusterID && ident.EpochOf(b.History) > ident.EpochOf(s.History) {
 			return fmt.Errorf("%w, because the cluster was recovered without them; "+
-				"stop them or, if the recovered members are lost, restore from the store", ErrStoreAhead)
+				"stop them, restore from the store, or give those writes up and use another store", ErrStoreAhead)
 		}
 	}
 	return nil
