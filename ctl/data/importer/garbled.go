@@ -12,7 +12,7 @@ import (
 
 // A program that opens an export and saves it again can leave a valid file with ruined values. In the wrong encoding,
 // "Provençal" becomes "ProvenÃ§al" or "Proven?al", and a spreadsheet rounds a barcode to "4.00E+12". That happens to a whole
-// file or column, which tells it apart from one odd value.
+// column, which tells it apart from one odd value.
 
 // legacyEncodings are the single-byte encodings that Windows, macOS and the Windows console assume for a file. Code page 866
 // is left out, because ordinary Russian words are often valid UTF-8 in it.
@@ -77,25 +77,14 @@ func encodesToUTF8(text []byte, encoding *charmap.Charmap) bool {
 	return utf8.Valid(encoded)
 }
 
-// garblesText reports whether the file would ruin most of the stored text that has characters outside ASCII.
-func (c *Comparison) garblesText() bool {
-	var before, after textCounts
-	var replaced uint64 // the values whose characters have turned into question marks
-
-	for p := range c.pathChanges() {
-		if p.after.values == 0 {
-			continue
-		}
-
-		before.nonASCII += p.before.nonASCII
-		before.mojibake += p.before.mojibake
-		after.nonASCII += p.after.nonASCII
-		after.mojibake += p.after.mojibake
-		replaced += min(excess(p.before.nonASCII, p.after.nonASCII), excess(p.after.questionMarks, p.before.questionMarks))
-	}
+// isGarbled reports whether the file would ruin most of the path's text that has characters outside ASCII.
+func (p pathChange) isGarbled() bool {
+	before, after := p.before.textCounts, p.after.textCounts
 	if before.nonASCII == 0 {
 		return false
 	}
+
+	replaced := min(excess(before.nonASCII, after.nonASCII), excess(after.questionMarks, before.questionMarks))
 	if replaced >= minMassLoss && 2*replaced > before.nonASCII {
 		return true
 	}
@@ -105,15 +94,20 @@ func (c *Comparison) garblesText() bool {
 	return after.mojibake >= minMassLoss && share(after)-share(before) > 0.5
 }
 
-// roundedFields returns the paths at which most values would turn into scientific notation.
-func (c *Comparison) roundedFields() (fields []string) {
+// isRounded reports whether most of the path's values would turn into scientific notation.
+func (p pathChange) isRounded() bool {
+	rounded := p.after.exponents
+	return p.before.exponents == 0 && rounded >= minMassLoss && 2*rounded > p.after.values
+}
+
+// pathsThat returns the names of the paths for which matches returns true.
+func (c *Comparison) pathsThat(matches func(pathChange) bool) (names []string) {
 	for p := range c.pathChanges() {
-		rounded := p.after.exponents
-		if p.before.exponents == 0 && rounded >= minMassLoss && 2*rounded > p.after.values {
-			fields = append(fields, p.name())
+		if matches(p) {
+			names = append(names, p.name())
 		}
 	}
-	return fields
+	return names
 }
 
 // excess returns by how much a exceeds b, or 0.

@@ -21,6 +21,7 @@ func TestComparison_DoubtsGarbledText(t *testing.T) {
 		"read as Mac Roman":      {20, `"Masło"`, `"Mas≈Ço"`, true},
 		"read in a console":      {20, `"crème"`, `"cr├¿me"`, true},
 		"saved as ASCII":         {20, `"Masło"`, `"Mas?o"`, true},
+		"only one column":        {20, `"crème","brand":"Léon","type":"Théière"`, `"crÃ¨me","brand":"Léon","type":"Théière"`, true},
 		"in a list":              {20, `["crème"]`, `["crÃ¨me"]`, true},
 
 		"a few odd values":       {3, `"Provençal"`, `"ProvenÃ§al"`, false},

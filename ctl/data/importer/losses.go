@@ -276,10 +276,10 @@ func (c *Comparison) Doubts(text []string) (doubts []string) {
 			words.Count(p.after.zeros), words.Plural(p.after.values, "value"), p.name(), words.Quote(p.name()))
 	}
 
-	if c.garblesText() {
-		doubt("most text with accents or other non-ASCII characters would be garbled, as if the file had been read or saved in the wrong encoding; check the export and --encoding, or pass --replace to accept that")
+	if paths := c.pathsThat(pathChange.isGarbled); paths != nil {
+		doubt("accents or other non-ASCII characters in %s would be garbled, as if the file had been read or saved in the wrong encoding; check the export and --encoding, or pass --replace to accept that", quoted(paths))
 	}
-	if paths := c.roundedFields(); paths != nil {
+	if paths := c.pathsThat(pathChange.isRounded); paths != nil {
 		doubt("most values for %s would be in scientific notation, in which a spreadsheet drops the digits of long codes; export the file again, or pass --replace to accept that", quoted(paths))
 	}
 
