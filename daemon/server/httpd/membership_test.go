@@ -79,6 +79,15 @@ func TestJoin_ThroughAnyMember(t *testing.T) {
 	}
 }
 
+func TestReseed_AtAnEmptyMemberDoesNotDenyThatAnotherExists(t *testing.T) {
+	t.Parallel()
+	nodes := start(t, options{}, "a", "b", "c")
+	nodes[0].member.Uninitialized()
+
+	wantProblem(t, nodes[0].do("POST", "/cluster/reseed", `{"region":"b"}`), api.CodeNotReady)
+	wantProblem(t, nodes[0].do("POST", "/cluster/reseed", `{"region":"nobody"}`), api.CodeNotFound)
+}
+
 // A seed that is of no use says what it is.
 func TestClient_JoinSaysWhatASeedIs(t *testing.T) {
 	t.Parallel()
