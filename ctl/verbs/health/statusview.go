@@ -147,6 +147,8 @@ func tombstoneText(t api.Tombstone, s api.Status) string {
 		return "the cluster cannot reach it, but this machine can; if it still has its old data, stop it, because any writes that it accepts will be lost"
 	case t.Expired:
 		return "expired, because it never connected"
+	case hasSuccessor && !t.Notified:
+		return "another member has its name now; if its old disk still exists, keep it until you have rescued any queued ack=local writes"
 	case t.Notified:
 		return "it has received the notice, but has not confirmed it yet"
 	}
