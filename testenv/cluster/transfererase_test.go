@@ -218,6 +218,27 @@ func TestCopy_HandlesCollectionsThatTheSourceHasReplaced(t *testing.T) {
 		p.wantUser(p.new, "whole", "u1")
 	})
 
+	t.Run("started over after deletions from single collections", func(t *testing.T) {
+		p := startTwoClusters(t, 1)
+		for _, name := range []string{"parts", "whole"} {
+			for _, user := range []string{"gone-from-parts", "gone-from-whole", "stays"} {
+				p.userViews(p.old, name, user, "f0001")
+			}
+		}
+		p.exits(exitcode.OK, line, "is complete")
+
+		for _, name := range []string{"parts", "whole"} {
+			p.must(p.old, "DELETE", "/users/gone-from-"+name+"?collection="+name, "null")
+			p.must(p.old, "DELETE", "/collections/"+name, "null")
+		}
+		p.exits(exitcode.OK, line+" --again", `the target keeps "parts", "whole"`)
+
+		p.wantUser(p.new, "parts", "gone-from-parts")
+		p.wantUser(p.new, "whole", "gone-from-whole")
+		p.wantUser(p.new, "parts", "gone-from-whole", "viewed f0001")
+		p.wantUser(p.new, "whole", "stays", "viewed f0001")
+	})
+
 	t.Run("started over by a script", func(t *testing.T) {
 		p := replaceAll(t)
 		p.exits(exitcode.OK, line+" --again -o json", `"inexact_transfer"`)

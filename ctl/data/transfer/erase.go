@@ -54,7 +54,7 @@ func (a *applier) eraseDeletedUsers(ctx context.Context, collections []string) e
 	if len(collections) == 0 || !a.in.facts {
 		return nil
 	}
-	deleted, err := readTombstones(ctx, a.in)
+	deleted, err := readTombstones(ctx, a.in, collections...)
 	if err != nil || len(deleted.latest) == 0 {
 		return err
 	}

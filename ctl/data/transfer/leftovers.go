@@ -11,8 +11,8 @@ import (
 
 // A leftover is a collection that an earlier run of a copy has filled, but that the source no longer lists. A resumed
 // copy finds the deletion in the source's log. A copy that starts over keeps the collection: the source's API key may
-// only have lost access, or the target may have the last copy of the data. A merge sweeps its items if the log still
-// shows the deletion.
+// only have lost access, or the target may have the last copy of the data. The source's user deletions still apply to
+// it, and a merge sweeps its items if the log still shows the deletion.
 
 // findLeftovers returns the leftovers that have data. there lists the target's collections as of the index least.
 func (p *Plan) findLeftovers(ctx context.Context, there listing, least uint64) (names []string, _ error) {
@@ -67,6 +67,6 @@ func (p *Plan) onlyLeftoversRemain(ctx context.Context) (bool, error) {
 }
 
 func leftoverWarning(names []string) string {
-	return fmt.Sprintf("the target keeps %s from an earlier run, although the source no longer lists it; that may include users who "+
-		"have since been deleted, so delete it in the target unless you need it", quoted(names))
+	return fmt.Sprintf("the target keeps %s from an earlier run, although the source no longer lists it; later changes will not "+
+		"reach it, not even the deletion of a user, so delete it in the target unless you need it", quoted(names))
 }

@@ -81,6 +81,8 @@ type Input struct {
 	lines func(ctx context.Context, after string, target targetState) iter.Seq2[Line, error]
 	// scan passes all lines of one kind to visit, regardless of any cursor. For a cluster, it reads a new snapshot.
 	scan func(ctx context.Context, kind string, visit func(api.Change)) error
+	// scanFacts passes the facts of a collection to visit, even if the input does not list it. It is nil for a file.
+	scanFacts func(ctx context.Context, collection string, visit func(api.Change)) error
 	// inventory summarizes a collection. For a cluster, it reads a new snapshot.
 	inventory func(ctx context.Context, collection string, withHistories bool) (*inventory, error)
 	// deletions reads a collection's deletions after a position in the source's log. It is nil for a file.
@@ -138,6 +140,7 @@ func (s *Source) Input(ctx context.Context, clusterID string) (Input, error) {
 	in.repeats = repeats
 	in.ages = s.hasAges
 	in.origin = clusterID
+	in.scanFacts = s.scanFacts
 	in.inventory = s.inventory
 	in.deletions = s.deletions
 	in.settings = s.settings

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 
+	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/model/entity"
 )
@@ -21,17 +22,37 @@ type tombstoneKey struct {
 	userHash   string
 }
 
-// readTombstones returns all user deletions in the input.
-func readTombstones(ctx context.Context, in Input) (*tombstones, error) {
-	t := &tombstones{latest: map[tombstoneKey]api.AppliedDeletion{}}
-	err := in.scan(ctx, api.KindApplied, func(line api.Change) {
-		for _, fact := range line.Applied {
-			if fact.DeletedUser != nil {
-				t.add(line.Collection, *fact.DeletedUser)
-			}
+func newTombstones() *tombstones { return &tombstones{latest: map[tombstoneKey]api.AppliedDeletion{}} }
+
+// readTombstones returns all user deletions in the input, and the source's deletions from the leftovers among
+// collections.
+func readTombstones(ctx context.Context, in Input, collections ...string) (*tombstones, error) {
+	t := newTombstones()
+	if err := in.scan(ctx, api.KindApplied, t.visit); err != nil {
+		return nil, err
+	}
+
+	for _, name := range collections {
+		if _, inInput := in.sharded[name]; inInput {
+			continue
 		}
-	})
-	return t, err
+
+		err := in.scanFacts(ctx, name, t.visit)
+		hasLostAccess := client.HasCode(err, api.CodeNotAllowed)
+		if err != nil && !hasLostAccess {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// visit adds the user deletions in line.
+func (t *tombstones) visit(line api.Change) {
+	for _, fact := range line.Applied {
+		if fact.DeletedUser != nil {
+			t.add(line.Collection, *fact.DeletedUser)
+		}
+	}
 }
 
 func (t *tombstones) add(collection string, d api.AppliedDeletion) {

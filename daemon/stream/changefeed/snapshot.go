@@ -72,20 +72,42 @@ func sections(collections map[entity.CollectionID]entity.Collection, filters []c
 			selected = append(selected, new(c))
 		}
 	}
-	if len(selected) > 0 {
-		all = append(all, factSections(selected)...)
-		slices.SortFunc(all, func(a, b section) int { return bytes.Compare(a.Lower, b.Lower) })
-	}
+
+	all = append(all, factSections(selected, missingCollections(selected, filters))...)
+	slices.SortFunc(all, func(a, b section) int { return bytes.Compare(a.Lower, b.Lower) })
 	return all
 }
 
-// factSections returns the sections with the receipts, the deleted users and the sources of collections.
-func factSections(collections []*entity.Collection) []section {
-	between := func(lower, upper []byte) change.Range { return change.Range{Lower: lower, Upper: upper} }
-	all := []section{
-		{Range: between(entity.ReceiptBounds(0, math.MaxUint32)), factsOf: collections},
-		{Range: between(entity.DeletedUserBounds()), factsOf: collections},
+// missingCollections returns stand-ins for the collections that a request for facts alone names, but that do not exist.
+// Users' tombstones outlive a collection, and a copy of it still needs them.
+func missingCollections(existing []*entity.Collection, filters []change.Filter) (missing []*entity.Collection) {
+	wantsOnlyFacts := func(f change.Filter) bool { return slices.Equal(f.Kinds, []string{api.KindApplied}) }
+	if !slices.ContainsFunc(filters, wantsOnlyFacts) {
+		return nil
 	}
+
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(namedBy(filters)))) {
+		exists := slices.ContainsFunc(existing, func(c *entity.Collection) bool { return c.Name == name })
+		if !exists && change.Matches(&api.Change{Kind: api.KindApplied, Collection: name}, filters...) {
+			missing = append(missing, &entity.Collection{Name: name})
+		}
+	}
+	return missing
+}
+
+// factSections returns the sections with the receipts, the deleted users and the sources of collections, and with the
+// deleted users of the missing ones.
+func factSections(collections, missing []*entity.Collection) (all []section) {
+	between := func(lower, upper []byte) change.Range { return change.Range{Lower: lower, Upper: upper} }
+	if len(collections) > 0 {
+		all = append(all, section{Range: between(entity.ReceiptBounds(0, math.MaxUint32)), factsOf: collections})
+	}
+
+	// The missing collections go last, because a deletion from all collections is only reported for the first.
+	if withMissing := slices.Concat(collections, missing); len(withMissing) > 0 {
+		all = append(all, section{Range: between(entity.DeletedUserBounds()), factsOf: withMissing})
+	}
+
 	for i, c := range collections {
 		all = append(all, section{Range: between(entity.SourceBounds(c.ID)), factsOf: collections[i : i+1]})
 	}
