@@ -4,11 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/tidaldb/tidal/daemon/api"
-	"github.com/tidaldb/tidal/daemon/model/membership"
 	"github.com/tidaldb/tidal/daemon/server/status"
 	"github.com/tidaldb/tidal/daemon/transport/proxy"
 )
@@ -35,11 +33,6 @@ func (s *forwarder) onLeader(w http.ResponseWriter, r *request, h handler) error
 // onMember runs a request on the member called name: here, or by forwarding it once.
 func (s *forwarder) onMember(w http.ResponseWriter, r *request, name string, h handler) error {
 	addr, self, err := s.self.Find(name)
-	isDeclared := func(m membership.Member) bool { return m.Name == name }
-	if err != nil && slices.ContainsFunc(s.self.Known(), isDeclared) {
-		// A member with an empty disk has only its topology file, so the client has to ask another one.
-		return api.NewProblem(api.CodeNotReady, "this member has not joined the cluster yet, so it cannot handle a request for "+name)
-	}
 	if err != nil {
 		return err
 	}

@@ -85,6 +85,8 @@ func TestReseed_AtAnEmptyMemberDoesNotDenyThatAnotherExists(t *testing.T) {
 	nodes[0].member.Uninitialized()
 
 	wantProblem(t, nodes[0].do("POST", "/cluster/reseed", `{"region":"b"}`), api.CodeNotReady)
+	wantProblem(t, nodes[0].do("POST", "/cluster/reconcile", `{"region":"b"}`), api.CodeNotReady)
+	wantProblem(t, nodes[0].do("GET", api.PathRelay+"b/cluster/status", ""), api.CodeNotReady)
 	wantProblem(t, nodes[0].do("POST", "/cluster/reseed", `{"region":"nobody"}`), api.CodeNotFound)
 }
 

@@ -157,14 +157,15 @@ func (s *Self) Leader() (proxy.Leader, error) {
 	return l, nil
 }
 
-// Find returns where its peers reach the member called name, and whether it is this one. The error is a *api.NotFoundError.
+// Find returns where its peers reach the member called name, and whether it is this one. It fails like Named.
 func (s *Self) Find(name string) (addr string, self bool, err error) {
 	m, err := s.Named(name)
 	return m.GRPCAddr, m.Name == s.name, err
 }
 
 // Named returns the member called name. A member that started with corrupt data has no roster, but has to take part in
-// its own repair, so it falls back on the members that it knew before. The error is a *api.NotFoundError.
+// its own repair, so it falls back on the members that it knew before. The error is a *api.NotFoundError,
+// or a *api.Problem if this member cannot know yet.
 func (s *Self) Named(name string) (membership.Member, error) {
 	roster := s.opts.Member.Roster()
 	if roster.Version == 0 {
@@ -177,11 +178,15 @@ func (s *Self) Named(name string) (membership.Member, error) {
 		}
 	}
 
-	m, found := roster.Named(name)
-	if !found {
-		return m, &api.NotFoundError{What: "member", Name: name}
+	if m, found := roster.Named(name); found {
+		return m, nil
 	}
-	return m, nil
+
+	// A member with an empty disk has only its topology file, so the client has to ask another one.
+	if _, isDeclared := (membership.Roster{Members: s.Known()}).Named(name); isDeclared {
+		return membership.Member{}, api.NewProblem(api.CodeNotReady, "this member has not joined the cluster yet, so it cannot handle a request for "+name)
+	}
+	return membership.Member{}, &api.NotFoundError{What: "member", Name: name}
 }
 
 // Known returns the members of the roster or, before the bootstrap, of the topology file.
