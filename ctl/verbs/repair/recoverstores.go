@@ -232,7 +232,7 @@ func refuseSecondRecovery(p api.RecoverPlan, reports []storeReport, override []s
 	r := reports[i]
 	return &cmderr.RefusedError{
 		Code: checkNewerLog, Try: []string{r.Ahead.Restore},
-		Detail: fmt.Sprintf("the cluster has already been recovered without %s, and the backup store %s has its writes up to %s. "+
+		Detail: fmt.Sprintf("the cluster has already been recovered, and %s lacks the writes since then, which the backup store %s has up to %s. "+
 			"If that cluster still runs, use it. Otherwise restore from the store. To recover without those writes, pass --override=%s",
 			p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkNewerLog),
 	}
