@@ -14,6 +14,7 @@ import (
 
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
+	"github.com/tidaldb/tidal/daemon/base/ident"
 )
 
 // logSilence is how long a member may send nothing before the next one is asked for the log. A member without a majority
@@ -35,6 +36,8 @@ type LogReader struct {
 
 	configured []*url.URL
 	current    atomic.Pointer[Client] // a copy of c for other goroutines
+
+	preferred atomic.Pointer[api.Snapshot] // see Prefer
 }
 
 // LogReader returns a reader of the cluster's log.
@@ -47,6 +50,20 @@ func (c *Client) LogReader() *LogReader {
 // Client returns a client for the members that l has found, which keeps working after all the configured endpoints
 // have left the cluster. Unlike the other methods, it is safe for concurrent use.
 func (l *LogReader) Client() *Client { return l.current.Load() }
+
+// Prefer makes l read from s's side of a split brain, if s is from the side that was recovered. The members that the
+// recovery gave up are then used only if no other one responds. It is safe for concurrent use.
+func (l *LogReader) Prefer(s api.Snapshot) {
+	if !l.isAbandoned(s) {
+		l.preferred.Store(&s)
+	}
+}
+
+// isAbandoned reports whether a recovery is known to have ended the history of s.
+func (l *LogReader) isAbandoned(s api.Snapshot) bool {
+	p := l.preferred.Load()
+	return p != nil && p.ClusterID == s.ClusterID && ident.EpochOf(p.History) > ident.EpochOf(s.History)
+}
 
 // followMembership asks the member that has just responded for the current members. It follows every read, because a
 // member can join and the last known one can leave within seconds.
@@ -71,7 +88,24 @@ func (l *LogReader) Read(ctx context.Context, after uint64, maxBytes int64) (api
 	return l.read(ctx, url.Values{"of": {backup.Numbered(backup.PartLog, after)}, "max_bytes": {strconv.FormatInt(maxBytes, 10)}})
 }
 
-func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot, file []byte, err error) {
+func (l *LogReader) read(ctx context.Context, query url.Values) (api.Snapshot, []byte, error) {
+	sawAbandoned := false
+	s, file, err := l.readFirst(ctx, query, func(s api.Snapshot) bool {
+		isAbandoned := l.isAbandoned(s)
+		sawAbandoned = sawAbandoned || isAbandoned
+		return !isAbandoned
+	})
+	if err != nil && sawAbandoned && !errors.Is(err, ErrLogGone) {
+		// The caller can tell from the history what has happened, which it could not from an unreachable member.
+		return l.readFirst(ctx, query, func(api.Snapshot) bool { return true })
+	}
+	return s, file, err
+}
+
+var errAbandonedLog = errors.New("the cluster was recovered without this member")
+
+// readFirst tries the members until one sends a log that accept allows.
+func (l *LogReader) readFirst(ctx context.Context, query url.Values, accept func(api.Snapshot) bool) (s api.Snapshot, file []byte, err error) {
 	var failed []failure
 	asked := map[string]bool{}
 	ask := func(member string, route func() (*url.URL, error)) bool {
@@ -82,6 +116,9 @@ func (l *LogReader) read(ctx context.Context, query url.Values) (s api.Snapshot,
 		if err == nil {
 			r := &SnapshotReader{c: l.c, member: member, at: at}
 			s, file, err = r.readLog(ctx, query, l.silence)
+			if err == nil && !accept(s) {
+				err = errAbandonedLog
+			}
 			if err == nil {
 				l.from, l.silence = r, max(logSilence, min(l.silence, 2*time.Since(start)))
 				return true

@@ -286,6 +286,9 @@ func (c *followedCluster) saveSnapshot(ctx context.Context, members *client.Clie
 		return backup.Backup{}, &client.ReleaseError{Member: s.Member}
 	}
 
+	// In a split brain, a backup from one side and the log from the other could not be restored together.
+	c.log.Prefer(s.Snapshot)
+
 	c.saver.To = c.store
 	if err := claim(ctx, c.store, s.Snapshot, &c.saver, accept); err != nil {
 		return backup.Backup{}, err
