@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -53,17 +54,28 @@ func mountDisk(t *testing.T, disk string) (leave func(free int64)) {
 			t.Fatal(err)
 		}
 		defer func() { _ = ballast.Close() }()
-		var s unix.Statfs_t
-		if err := unix.Statfs(disk, &s); err != nil {
-			t.Fatal(err)
-		}
-		size = max(0, size+int64(s.Bavail)*s.Bsize-free)
-		if free == 0 {
-			size = 0
-		}
-		// The ballast is resized in place, so that the member never sees more room than was asked for.
-		if _, err := ballast.WriteAt(make([]byte, size), 0); err != nil {
-			t.Fatal(err)
+		// The ballast is resized in place, so that the member never sees more room than was asked for. It does not fit if
+		// the member writes more than free in the meantime.
+		for {
+			var s unix.Statfs_t
+			if err := unix.Statfs(disk, &s); err != nil {
+				t.Fatal(err)
+			}
+			size = max(0, size+int64(s.Bavail)*s.Bsize-free)
+			if free == 0 {
+				size = 0
+			}
+
+			_, err := ballast.WriteAt(make([]byte, size), 0)
+			if err == nil {
+				break
+			}
+			if !errors.Is(err, unix.ENOSPC) {
+				t.Fatal(err)
+			}
+			if size, err = ballast.Seek(0, io.SeekEnd); err != nil {
+				t.Fatal(err)
+			}
 		}
 		if err := ballast.Truncate(size); err != nil {
 			t.Fatal(err)
@@ -185,6 +197,17 @@ func TestSoak_DisksFillUnevenly(t *testing.T) {
 		}
 		return nil
 	})
+
+	// If the disk overflowed, the member has given up its state, and the ballast has taken the room for a snapshot too.
+	ballast := filepath.Join(dir, "ap-south", "ballast")
+	info, err := os.Stat(ballast)
+	if err == nil {
+		err = os.Truncate(ballast, min(info.Size(), 64*mib-items*30_000))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	for n := range items {
 		if _, err := c.Do(http.MethodDelete, east, "/items/"+strconv.Itoa(n)+"?collection=files", nil, nil); err != nil {
 			t.Fatal(err)
