@@ -400,7 +400,7 @@ func (c *column) explain(text []byte, err error) string {
 		reason += ", unlike the earlier values of the column"
 	}
 	if !c.chosen {
-		reason += "; --text " + flagValue(c.Name) + " keeps the column as text"
+		reason += "; if the value is right, --text " + flagValue(c.Name) + " keeps the column as text"
 	}
 	return reason
 }

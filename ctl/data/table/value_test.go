@@ -65,7 +65,7 @@ func TestColumns_AfterTheLookAhead(t *testing.T) {
 	testenv.Slow(t)
 	head := "n;b;d;e\n" + strings.Repeat("1;true;13/04/2025;\n", lookAheadRows)
 	checkEnds(t, []fileCase{
-		{name: "text among numbers", file: head + "x\n2\n", want: rows(`refused line 10002: column "n": "x" is not a number; --text n keeps the column as text`, "n=2")},
+		{name: "text among numbers", file: head + "x\n2\n", want: rows(`refused line 10002: column "n": "x" is not a number; if the value is right, --text n keeps the column as text`, "n=2")},
 		{name: "leading zero", file: head + "007\n", want: rows(`refused line 10002: …--text n…`)},
 		{name: "19 digits", file: head + "1234567890123456789\n", want: rows(`refused line 10002: …--text n…`)},
 		{name: "decimal mark", file: head + "1.234\n2,5;\n1.234\n2.5\n", want: rows("refused …--decimal…", "n=2.5", "n=1234", "refused …--decimal…")},
