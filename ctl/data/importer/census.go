@@ -101,11 +101,18 @@ func (c *census) walkField(paths map[string]*valueCounts, path []byte) error {
 	// The two sides may escape the same name differently.
 	field, _ := jsontext.AppendUnquote(append(path, '.'), name) // Invalid UTF-8 is replaced.
 
-	// A name with a digit is usually a key, such as a user id or a date, and those come and go.
-	if bytes.ContainsAny(field[len(path):], "0123456789") {
+	if isMapKey(field[len(path)+1:]) {
 		return c.decoder.SkipValue()
 	}
 	return c.walk(paths, field)
+}
+
+// isMapKey reports whether a field's name looks like an id or a date, which come and go. A single digit after a word, as
+// in "lvl1", only numbers the field.
+func isMapKey(name []byte) bool {
+	const digits = "0123456789"
+	first := bytes.IndexAny(name, digits)
+	return first == 0 || first != bytes.LastIndexAny(name, digits)
 }
 
 func (c *census) count(paths map[string]*valueCounts, path, value []byte) {

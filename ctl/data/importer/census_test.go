@@ -68,6 +68,8 @@ func TestComparison_DoubtsRuinedContents(t *testing.T) {
 		"a merged field":          {Choices{Merge: true}, 20, money, `"price":{"currency":"USD"}`, ""},
 		"a shorter list":          {limited, 20, `"reviews":[{"stars":1},{"stars":2},{"stars":3}]`, `"reviews":[{"stars":1}]`, ""},
 		"keys that are dates":     {limited, 20, `"slots":{"2026-01-01":3}`, `"slots":{"2026-01-02":3}`, ""},
+		"keys that are ids":       {limited, 20, `"stock":{"7":3,"u17":3}`, `"stock":{"8":3,"u18":3}`, ""},
+		"a level of categories":   {sync, 20, `"categories":{"lvl0":"A","lvl1":"A > B"}`, `"categories":{"lvl0":"A"}`, `their value for "categories.lvl1"`},
 		"an escaped name":         {limited, 20, `"size":{"größe":3}`, `"size":{"gr\u00f6\u00dfe":3}`, ""},
 	} {
 		got := doubtsAbout(t, c.choices, 20, c.changed, c.before, c.after)
