@@ -98,27 +98,39 @@ func (r *Recorder) Request(q api.Request, notable bool, exists func(collection s
 	return row.notable
 }
 
-// Requests returns the requests of the periods that overlap the last seconds, from 1 to api.VitalsSeconds.
-func (r *Recorder) Requests(seconds int) api.Requests {
-	t, age := &r.requests, time.Since(r.created).Seconds()
+// visitRows passes the rows of the periods that overlap the last seconds to visit, oldest first. It returns the number of
+// seconds that those periods cover.
+func (r *Recorder) visitRows(seconds int, visit func(*requestRow)) float64 {
+	t := &r.requests
+	age := time.Since(r.created).Seconds()
 	first := max(int(age)-seconds, 0) / period
-	out := api.Requests{Seconds: age - float64(first*period)}
-	var sum requestPeriod
+
 	for number := first; number <= int(age)/period; number++ {
 		t.mu.Lock() // Lock for one period at a time, because requests wait on this mutex.
 		if p := &t.ring[number%periods]; p.number == number {
-			for kind, from := range p.rows {
-				row := sum.row(kind)
-				row.add(&from.RequestRow)
-				row.latency.Add(&from.latency)
+			for _, row := range p.rows {
+				visit(row)
 			}
 		}
 		t.mu.Unlock()
 	}
+	return age - float64(first*period)
+}
+
+// Requests returns the requests of the periods that overlap the last seconds, from 1 to api.VitalsSeconds.
+func (r *Recorder) Requests(seconds int) (out api.Requests) {
+	var sum requestPeriod
+	out.Seconds = r.visitRows(seconds, func(from *requestRow) {
+		row := sum.row(from.RequestKind)
+		row.add(&from.RequestRow)
+		row.latency.Add(&from.latency)
+	})
 	for _, row := range sum.rows {
 		row.Histogram = row.latency.Take()
 		out.Rows = append(out.Rows, row.RequestRow)
 	}
+
+	t := &r.requests
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, q := range t.latest {
@@ -131,15 +143,21 @@ func (r *Recorder) Requests(seconds int) api.Requests {
 
 // Failing returns the values of api.Upkeep.Failing and api.Upkeep.Succeeded.
 func (r *Recorder) Failing() (rows []api.RequestRow, succeeded uint64) {
-	for _, row := range r.Requests(60).Rows {
+	// Every status request gets here, so it skips the histograms that Requests would merge.
+	var failed requestPeriod
+	r.visitRows(60, func(from *requestRow) {
 		switch {
-		case strings.Contains(row.Route, " /cluster/"): // It is from an operator or a member that joins, and not from an application.
-		case row.Status == 0:
-			succeeded += row.Count
+		case strings.Contains(from.Route, " /cluster/"): // It is from an operator or a member that joins, and not from an application.
+		case from.Status == 0:
+			succeeded += from.Count
 		default:
-			row.Histogram, row.Slowest = nil, api.Request{}
-			rows = append(rows, row)
+			failed.row(from.RequestKind).add(&from.RequestRow)
 		}
+	})
+
+	for _, row := range failed.rows {
+		row.Slowest = api.Request{}
+		rows = append(rows, row.RequestRow)
 	}
 	slices.SortFunc(rows, func(a, b api.RequestRow) int {
 		return cmp.Or(b.Status/100-a.Status/100, cmp.Compare(b.Count, a.Count))
