@@ -206,7 +206,8 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 	case !agents.known:
 		return BackupStore{State: StoreUnknown, Detail: noLeader}
 	case agents.isAhead:
-		return BackupStore{State: StoreFailing, Detail: failures, cure: cure{
+		detail := cmp.Or(failures, "the store has writes that the members lack") // An agent that retries reports no failure.
+		return BackupStore{State: StoreFailing, Detail: detail, cure: cure{
 			"The store has writes that these members lack. To choose between the two:",
 			"tidalctl explain backups_stopped",
 		}}

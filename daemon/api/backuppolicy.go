@@ -235,7 +235,7 @@ type StoreOffer struct {
 	AwaitsSecret bool `json:"awaits_secret,omitempty"`
 	// Owner is set along with Failure if the store belongs to another cluster, and is that cluster's id.
 	Owner string `json:"owner,omitempty"`
-	// Ahead is set along with Failure if the store has writes that the cluster has lost.
+	// Ahead is set if the store has writes that the cluster has lost. It stays set while the agent retries without a Failure.
 	Ahead bool `json:"ahead,omitempty"`
 	// Empty is set for a directory without backups. An agent that sees the existing store is preferred.
 	Empty bool `json:"empty,omitempty"`

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 )
 
 // world is a cluster that grants every lease that it is asked for, and one agent's host.
@@ -21,6 +22,7 @@ type world struct {
 	refuses  bool  // the cluster grants no lease
 	err      error // what the cluster responds with
 	offer    api.BackupOffer
+	progress api.FollowedStore // of every store
 	declared int
 
 	serveErr error
@@ -44,7 +46,7 @@ func (w *world) OfferBackups(_ context.Context, offer api.BackupOffer) (api.Back
 
 	leases := api.BackupLeases{ClusterID: w.cluster}
 	for _, p := range w.policies {
-		leases.Stores = append(leases.Stores, api.BackupStore{Policy: p})
+		leases.Stores = append(leases.Stores, api.BackupStore{Policy: p, Progress: w.progress})
 	}
 	for _, s := range offer.Stores {
 		if s.Failure == "" && !w.refuses {
@@ -163,6 +165,33 @@ func TestRun_GivesUpItsLeases(t *testing.T) {
 		if len(w.serving)+len(w.offer.Stores) > 0 {
 			t.Errorf("after it has stopped, the agent serves %v and offers %v", w.serving, w.offer.Stores)
 		}
+	})
+}
+
+func TestRun_ReportsAStoreAsAheadUntilItIsBackedUpToAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{cluster: "prod", serveErr: follow.ErrStoreAhead, policies: []api.BackupPolicy{{Store: "/backups", Version: 1}}}
+		w.progress.LogUntil = time.Now()
+		stop := w.start(nil)
+		defer stop()
+
+		wantAhead := func(when string, want bool) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			w.change(func() {
+				if s := w.offer.Stores; len(s) != 1 || s[0].Ahead != want {
+					t.Errorf("%s, the offer has %+v", when, s)
+				}
+			})
+		}
+
+		time.Sleep(time.Second)
+		w.change(func() { w.refuses = true })
+		wantAhead("while the agent waits for another lease", true)
+
+		w.change(func() { w.progress.LogUntil = time.Now() })
+		wantAhead("after another agent has archived the log", false)
 	})
 }
 

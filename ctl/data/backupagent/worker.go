@@ -45,9 +45,12 @@ type worker struct {
 	failure   string
 	noSecret  bool   // the failure is ErrNoSecret
 	owner     string // set if the failure is an *OtherClusterError
-	isAhead   bool   // the failure is follow.ErrStoreAhead
 	hasLease  bool
 	endLease  context.CancelFunc // set while serving
+
+	// foundAhead is when the worker last failed with follow.ErrStoreAhead, or zero. Only serving finds that error, so it
+	// outlasts a successful check, and ends when some agent has backed up to the store again.
+	foundAhead time.Time
 }
 
 // offer returns what the worker has found, or false if it has not checked the store yet.
@@ -56,7 +59,8 @@ func (w *worker) offer() (api.StoreOffer, bool) {
 	defer w.mu.Unlock()
 	return api.StoreOffer{
 		Store: w.store.Policy.Store, Version: w.version,
-		Failure: w.failure, AwaitsSecret: w.noSecret, Owner: w.owner, Ahead: w.isAhead, Empty: w.isEmpty, Serving: w.hasLease,
+		Failure: w.failure, AwaitsSecret: w.noSecret, Owner: w.owner, Ahead: !w.foundAhead.IsZero(),
+		Empty: w.isEmpty, Serving: w.hasLease,
 	}, w.isChecked
 }
 
@@ -71,6 +75,9 @@ func (w *worker) update(store api.BackupStore, hasLease bool) {
 	}
 	if !hasLease && w.endLease != nil {
 		w.endLease()
+	}
+	if store.RecoveryPoint().After(w.foundAhead) {
+		w.foundAhead = time.Time{}
 	}
 	w.store = store
 	w.hasLease = hasLease
@@ -160,7 +167,10 @@ func (w *worker) fail(err error) {
 	w.failure = failure
 	w.noSecret = errors.Is(err, ErrNoSecret)
 	w.owner = owner
-	w.isAhead = errors.Is(err, follow.ErrStoreAhead)
+	w.foundAhead = time.Time{}
+	if errors.Is(err, follow.ErrStoreAhead) {
+		w.foundAhead = time.Now()
+	}
 	w.hasLease = false
 	w.mu.Unlock()
 
