@@ -183,6 +183,8 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	}
 	if m, err := o.roster(ctx); err != nil {
 		o.f.Note("the steps omit the member names, because the cluster did not list them: " + err.Error())
+	} else if m.ClusterID == "" {
+		o.f.Note("the steps omit the member names, because the member that responded has an empty disk")
 	} else if m.ClusterID != out.ClusterID {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("the backup is from cluster %s, but you are connected to cluster %s; the steps omit its member names", out.ClusterID, m.ClusterID))
 	} else {
