@@ -2,6 +2,7 @@ package backupagent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -78,6 +79,21 @@ func ConfirmReplaced(ctx context.Context, store backup.Store, owner string) erro
 		return err
 	}
 	return awaitSilence(ctx, store, owner, last, QuietFor-min(max(time.Since(last), 0), QuietFor))
+}
+
+// IsFollowed reports whether cluster keeps archiving its log to store, which it can only do while it has a majority.
+// It takes no time if the last segment is older than QuietFor, and returns false if the store cannot be read.
+func IsFollowed(ctx context.Context, store backup.Store, cluster string) bool {
+	isRunning := func() bool {
+		_, isRunning := errors.AsType[*OtherClusterError](ConfirmReplaced(ctx, store, cluster))
+		return isRunning
+	}
+
+	// The first new segment may have been fetched before an outage.
+	if !isRunning() {
+		return false
+	}
+	return isRunning()
 }
 
 // awaitSilence returns an *OtherClusterError if owner stores a segment that is later than first within period.

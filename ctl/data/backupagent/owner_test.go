@@ -105,3 +105,26 @@ func TestConfirmReplaced(t *testing.T) {
 		})
 	}
 }
+
+func TestIsFollowed(t *testing.T) {
+	t.Parallel()
+	cluster := strings.Repeat("a", 32)
+	for name, c := range map[string]struct {
+		stopsIn time.Duration
+		want    bool
+		within  time.Duration
+	}{
+		"a running cluster":       {time.Hour, true, QuietFor},
+		"a segment in flight":     {time.Second, false, 2 * QuietFor},
+		"an outage a moment ago":  {-time.Second, false, QuietFor},
+		"an outage some time ago": {-QuietFor, false, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			got := IsFollowed(t.Context(), followedStore{history: cluster, stops: start.Add(c.stopsIn)}, cluster)
+			if took := time.Since(start); got != c.want || took > c.within {
+				t.Errorf("%s: got %t after %s, want %t within %s", name, got, took, c.want, c.within)
+			}
+		})
+	}
+}

@@ -83,7 +83,8 @@ The command reads the cluster's backup stores, so that the recovery erases the u
 deletions only a store has. It reads the stores that backup commands have reported to the
 members, the context's store, and those that you add with --store. If a store cannot be read
 within 30s (or --timeout), the plan is made without it and says so. If a store has writes that
-the survivor lacks, the plan shows the command that restores them instead.
+the survivor lacks, the plan shows the command that restores them instead. If a store is still
+receiving the log, a majority is running out of reach, and the command fails with newer_log.
 
 In a container with no writable directory, use "--out -" to write the plan to standard output
 and its summary to standard error. "--inspection -" reads any number of inspections from
@@ -202,7 +203,7 @@ func runRecoverPlan(ctx context.Context, f *kit.Factory, file string, inspection
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctl.Failed(notMade, context.Cause(ctx))
 	}
-	if err := refuseSecondRecovery(p, answer.Stores, override); err != nil {
+	if err := refuseSecondCluster(p, answer.Stores, override); err != nil {
 		return ctl.Failed(notMade, err)
 	}
 

@@ -27,7 +27,7 @@ func (s storeSearch) complete(ctx context.Context, f *kit.Factory, c *client.Cli
 		known = askTombstones(ctx, f, c, p)
 	}
 
-	reports := storeReader{f: f, keys: s.keys, survivor: survivor}.readAll(ctx, places)
+	reports := storeReader{f: f, keys: s.keys, survivor: survivor, watches: true}.readAll(ctx, places)
 	answer := withStores(p, survivor.CanErase, known, reports)
 
 	if queued := queuedOn(p.ClusterID, running); len(queued) > 0 && answer.Plan.StoreIndex > 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/ctl/verbs/kit"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/local"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/stores"
@@ -91,7 +92,8 @@ type storeReport struct {
 	// Ahead is set if the store has writes that the survivor lacks.
 	Ahead *storeAhead `json:"ahead,omitempty"`
 
-	users entity.Erasures
+	users      entity.Erasures
+	isFollowed bool // the store is still receiving the cluster's log
 }
 
 // storeAhead is the end of a store that goes further than the survivor's log.
@@ -111,6 +113,8 @@ type storeReader struct {
 	survivor api.RecoverView
 	// seen is the index up to which the stores' writes are already known, and so are not reported again.
 	seen uint64
+	// watches makes the reader find out whether the stores are still receiving the log, which can take some seconds.
+	watches bool
 }
 
 // readAll reads the stores concurrently, and returns after the timeout at the latest.
@@ -185,14 +189,21 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 	}
 	report.Ahead = r.ahead(report.Store, history, catalog.Backups, log)
 
+	if r.watches {
+		// The watch runs beside the rest, so that it does not use up the time for reading deletions.
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		watching.Go(func() { report.isFollowed = backupagent.IsFollowed(ctx, store, r.survivor.ClusterID) })
+	}
+
 	if !r.survivor.CanErase {
 		return nil
 	}
-	store, err = r.decrypted(ctx, report.Store, store)
+	readable, err := r.decrypted(ctx, report.Store, store)
 	if err != nil {
 		return err
 	}
-	return r.readErasures(ctx, store, history, report)
+	return r.readErasures(ctx, readable, history, report)
 }
 
 // ahead returns the end of the store at place if it has writes that the survivor, which belongs to history, lacks. backups
@@ -221,21 +232,32 @@ func isRecoveredWithout(stored, own string) bool {
 	return stored != own && epoch > 0 && epoch >= ident.EpochOf(own)
 }
 
-// refuseSecondRecovery returns a refusal if a store shows that the cluster has been recovered without p's survivor, unless
-// override accepts the loss of that cluster's writes.
-func refuseSecondRecovery(p api.RecoverPlan, reports []storeReport, override []string) error {
-	i := slices.IndexFunc(reports, func(r storeReport) bool { return r.Ahead != nil && r.Ahead.Recovered })
-	if i < 0 || slices.Contains(override, checkNewerLog) {
+// refuseSecondCluster returns a refusal if a store shows that the cluster has gone on without p's survivor, unless override
+// accepts the loss of that cluster's writes.
+func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []string) error {
+	if slices.Contains(override, checkNewerLog) {
 		return nil
 	}
 
-	r := reports[i]
-	return &cmderr.RefusedError{
-		Code: checkNewerLog, Try: []string{r.Ahead.Restore},
-		Detail: fmt.Sprintf("the cluster has already been recovered, and %s lacks the writes since then, which the backup store %s has up to %s. "+
-			"If that cluster still runs, use it. Otherwise restore from the store. To recover without those writes, pass --override=%s",
-			p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkNewerLog),
+	for _, r := range reports {
+		switch {
+		case r.Ahead != nil && r.Ahead.Recovered:
+			return &cmderr.RefusedError{
+				Code: checkNewerLog, Try: []string{r.Ahead.Restore},
+				Detail: fmt.Sprintf("the cluster has already been recovered, and %s lacks the writes since then, which the backup store %s has up to %s. "+
+					"If that cluster still runs, use it. Otherwise restore from the store. To recover without those writes, pass --override=%s",
+					p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkNewerLog),
+			}
+		case r.isFollowed:
+			return &cmderr.RefusedError{
+				Code: checkNewerLog, Try: []string{"tidalctl status  # on the host of a member that does not respond here"},
+				Detail: fmt.Sprintf("a majority of the members is still running, because the backup store %s keeps receiving their log. "+
+					"Repair the network between them and %s, or stop them. To split the cluster in two and give up their writes, pass --override=%s",
+					r.Store, p.Survivor.Name, checkNewerLog),
+			}
+		}
 	}
+	return nil
 }
 
 // decrypted returns store, which was opened at place without keys, in a form whose contents can be read.
