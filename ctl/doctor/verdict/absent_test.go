@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
+	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/tui/viewmodel/scenes"
 )
 
@@ -30,5 +31,22 @@ func TestNext_NamesEveryVoterThatIsAway(t *testing.T) {
 		if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, tc.wantText) || len(next.Members) != 2 {
 			t.Errorf("%s: the advice for %v is %q, want %q in it", name, next.Members, next.Text, tc.wantText)
 		}
+	}
+}
+
+func TestNext_NamesAMemberAndItsReplacementOnce(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "c", "refused", 0)
+	scenes.Row(&s, "c").LastSeen = new(s.At.Add(-70 * time.Second))
+
+	replacement := *scenes.Row(&s, "c")
+	replacement.ID = "4"
+	replacement.Role = api.RoleLearner
+	replacement.LastSeen = new(s.At.Add(-10 * time.Second))
+	s.Regions = append(s.Regions, replacement)
+
+	if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, "Start tidald on c.") {
+		t.Errorf("the advice is %q", next.Text)
 	}
 }

@@ -205,6 +205,15 @@ func unusableDisks(s *situation) *found {
 	return f
 }
 
+// reseeding finds the quarantined members that no earlier remedy covers, and that therefore repair themselves.
+func reseeding(s *situation) *found {
+	f := among(s.members(because(api.ReasonQuarantined)))
+	if f != nil && s.Leader == nil {
+		f.action = "{member} is quarantined, and will reseed once there is a leader"
+	}
+	return f
+}
+
 // absentees finds the members that have been unreachable for longer than a restart takes. It sets late once
 // the first has been down for goneTime. Members that went down more recently are appended, so that the advice
 // shows how many are missing.
@@ -212,7 +221,11 @@ func absentees(s *situation) *found {
 	f := among(s.members(silent, not(restarting), not(drained)))
 	if f != nil {
 		f.late = s.absence(s.row(f.members[0])) >= goneTime
-		f.members = append(f.members, s.members(restarting, not(drained))...)
+		for _, name := range s.members(restarting, not(drained)) {
+			if !slices.Contains(f.members, name) { // A member and its replacement share a name.
+				f.members = append(f.members, name)
+			}
+		}
 		s.nameCures(f)
 	}
 	return f

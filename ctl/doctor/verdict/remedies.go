@@ -349,7 +349,7 @@ func recoveries() []Remedy {
 		{
 			Code: "reseeding", Kind: Wait, Symptom: "A quarantined member is reseeding from another member.", Within: 5 * time.Minute,
 			Action: "{member} is quarantined and is reseeding from another member", Lead: "Why:", Command: showEvidence,
-			find: with(because(api.ReasonQuarantined)),
+			find: reseeding,
 		},
 		{
 			Code: "catching_up", Kind: Wait, Symptom: "A member is starting, joining or catching up.", Within: 5 * time.Minute,

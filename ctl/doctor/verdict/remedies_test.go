@@ -66,6 +66,19 @@ func TestNext_Quarantine(t *testing.T) {
 	}
 }
 
+func TestNext_DoesNotSayThatAMemberReseedsWithoutALeader(t *testing.T) {
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	s.Leader = nil
+	s.Quorum.Up = 1
+	scenes.Row(&s, "b").Quarantine = &api.Quarantine{Cause: "log_corrupt", EndsWith: api.EndsWithReseed}
+	scenes.Because(&s, api.HealthCritical, "member_quarantined", "b", "")
+	scenes.Because(&s, api.HealthCritical, "no_leader", "", "")
+
+	if got := verdict.OfStatus(s).Next; strings.Contains(got.Text, "is reseeding") {
+		t.Errorf("the advice is %q", got.Text)
+	}
+}
+
 func TestNext_FitsTheTime(t *testing.T) {
 	for look, want := range map[int]string{
 		0: "tidalctl wait --for=healthy --timeout 2m", 11: "tidalctl wait --for=healthy --timeout 2m",
