@@ -231,5 +231,5 @@ func (s Status) BackupRecord() (merged BackupRecord, kept bool) {
 			kept = true
 		}
 	}
-	return merged, kept
+	return s.withFurthestAgents(merged), kept
 }

@@ -120,3 +120,29 @@ func mergeStores(ours, theirs *[]FollowedStore, replaces func(theirs, ours time.
 	}
 	return &merged
 }
+
+// withFurthestAgents returns merged with, for each store, the report of the agent that has archived the most. An agent that
+// has lost its lease behind a partition keeps reporting its failure to the members on its side.
+func (s Status) withFurthestAgents(merged BackupRecord) BackupRecord {
+	if merged.Followed == nil {
+		return merged
+	}
+
+	best := slices.Clone(merged.Stores())
+	for _, r := range s.Regions {
+		if r.Upkeep == nil || r.Upkeep.Backups == nil {
+			continue
+		}
+
+		for i, latest := range best {
+			other := r.Upkeep.Backups.progressOf(latest.Store)
+			isOtherAgent := other.Agent != "" && latest.Agent != "" && other.Agent != latest.Agent
+			isFurther := !latest.LogUntil.IsZero() && other.LogUntil.After(latest.LogUntil)
+			if isOtherAgent && isFurther && other.LogUntil.Before(s.At.Add(backupClockGrace)) {
+				best[i] = other
+			}
+		}
+	}
+	merged.Followed = &best
+	return merged
+}

@@ -48,3 +48,27 @@ func TestBackupRecord_ForgetsTheStoresThatHaveBeenSilentLongest(t *testing.T) {
 		t.Errorf("the stores are %+v", stores)
 	}
 }
+
+func TestStatus_BackupRecordPrefersTheAgentThatHasArchivedMore(t *testing.T) {
+	now := time.Date(2027, 1, 10, 12, 0, 0, 0, time.UTC)
+	report := func(agent string, ago time.Duration, until time.Time) Region {
+		stores := []FollowedStore{{Store: "/backups", At: now.Add(-ago), LogUntil: until, AgentProgress: AgentProgress{Agent: agent}}}
+		return Region{Upkeep: &Upkeep{Backups: &BackupRecord{Followed: &stores}}}
+	}
+
+	recent := now.Add(-10 * time.Second)
+	for name, c := range map[string]struct {
+		earlier, latest time.Time // how far the two reports say that the log reaches
+		want            string
+	}{
+		"the latest is from behind a partition": {recent, now.Add(-time.Minute), "earlier"},
+		"the latest has taken over":             {recent, now, "latest"},
+		"the latest has archived nothing yet":   {recent, time.Time{}, "latest"},
+		"the earlier has a wrong clock":         {now.Add(24 * time.Hour), recent, "latest"},
+	} {
+		s := Status{At: now, Regions: []Region{report("earlier", 5*time.Second, c.earlier), report("latest", 0, c.latest)}}
+		if record, _ := s.BackupRecord(); record.Stores()[0].Agent != c.want {
+			t.Errorf("%s: the report is from %q, want %q", name, record.Stores()[0].Agent, c.want)
+		}
+	}
+}
