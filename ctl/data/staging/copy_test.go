@@ -55,8 +55,14 @@ func must(t *testing.T, err error) {
 // newStore returns a store whose ids consist of the hex digit.
 func newStore(t *testing.T, digit string) testStore {
 	t.Helper()
+	return newHistory(t, t.TempDir(), digit)
+}
+
+// newHistory is like newStore, but adds the history to the store in dir.
+func newHistory(t *testing.T, dir, digit string) testStore {
+	t.Helper()
 	id := strings.Repeat(digit, 32)
-	s := testStore{Dir: backup.Dir{Path: t.TempDir()}, history: id, began: time.Date(2026, 12, 25, 12, 0, 0, 0, time.UTC)}
+	s := testStore{Dir: backup.Dir{Path: dir}, history: id, began: time.Date(2026, 12, 25, 12, 0, 0, 0, time.UTC)}
 
 	file := api.SnapshotFile{Name: "000001.sst", Bytes: 32, Sum: sumOf([]byte(id))}
 	snapshot := api.Snapshot{ID: id, ClusterID: id, History: id, Index: 10, Bytes: 32, Files: []api.SnapshotFile{file}, Stamp: s.began, Until: s.began}
@@ -219,6 +225,26 @@ func TestStaging_RefusesIfOnlyACorruptFileHasADeletion(t *testing.T) {
 	}
 	if _, complete := filesIn(t, dir)[api.StagedTargetFile]; complete {
 		t.Error("a member would restore from the refused copy")
+	}
+}
+
+func TestLocate_RefusesIfTheDataThatCouldReplaceACorruptFileIsCorruptToo(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, "a")
+	other := newHistory(t, s.Path, "b")
+	set := entity.Erasures{{User: entity.User{1}, Deletion: entity.Deletion{Stamp: 1}}}
+	must(t, archive.PutErasures(t.Context(), s, archive.Segment{History: other.history, Last: 10, Until: s.began}, set))
+	files, err := archive.ListErasures(t.Context(), s)
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(s.Path, files[0].Name()), make([]byte, files[0].Bytes), 0o600))
+
+	s.locate(t, "aaaa") // The other history's backup has the deletion.
+
+	object := backup.ObjectName(sumOf([]byte(other.history)))
+	must(t, os.WriteFile(filepath.Join(s.Path, object), make([]byte, len(other.history)), 0o600))
+	_, _, err = Locate(t.Context(), s.Path+"@aaaa", nil)
+	if refused, ok := errors.AsType[*cmderr.RefusedError](err); !ok || refused.Code != "unread_deletions" {
+		t.Errorf("Locate returned %v, want a refusal", err)
 	}
 }
 

@@ -42,9 +42,19 @@ func CheckErasures(unread []error) error {
 
 // PlanErasures counts the deletions that follow the restore r. It returns the refusal of CheckErasures, if any.
 func PlanErasures(ctx context.Context, store backup.Store, r archive.Resolved) (Erasures, error) {
-	stored, err := archive.ReadErasures(ctx, store, archive.Scope{History: r.Backup.History, Upto: r.Upto}, nil)
+	scope := archive.Scope{History: r.Backup.History, Upto: r.Upto}
+	stored, err := archive.ReadErasures(ctx, store, scope, nil)
 	if err != nil {
 		return Erasures{}, err
+	}
+
+	// The restore would refuse only after the operator has stopped the cluster.
+	if stored.HidesDamage && stored.Unreplayed {
+		verified, err := archive.ReadErasures(ctx, store, scope, archive.DryReplay(store))
+		if err != nil {
+			return Erasures{}, err
+		}
+		stored.Unread = verified.Unread
 	}
 	if err := CheckErasures(stored.Unread); err != nil {
 		return Erasures{}, err

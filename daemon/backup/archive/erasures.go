@@ -147,6 +147,8 @@ type StoredErasures struct {
 	Until time.Time
 	// Unreplayed is set if the store may have further deletions that only a Replay would find.
 	Unreplayed bool
+	// HidesDamage is set if Unread omits a corrupt erasure file, because other data has its deletions or a Replay may find them.
+	HidesDamage bool
 	// Unread has the errors for the parts of the store that could not be examined.
 	Unread []error
 }
@@ -226,7 +228,9 @@ func ReadErasures(ctx context.Context, from backup.Store, scope Scope, replay Re
 		return StoredErasures{}, err
 	}
 
+	damaged := len(damage)
 	stored := StoredErasures{Own: entity.MergeErasures(own...), Unread: withoutRecovered(damage, tails)}
+	stored.HidesDamage = len(stored.Unread) < damaged
 	for _, t := range tails {
 		sets = append(sets, t.users)
 		stored.Histories = append(stored.Histories, t.History)

@@ -23,6 +23,21 @@ const maxReplays = 4
 // Replay restores the replicated state at the end of a plan, and returns its tombstones.
 type Replay func(context.Context, Plan) (entity.Erasures, error)
 
+// DryReplay returns a Replay that only verifies a plan's files, and finds no tombstones. It shows which parts of the store a
+// real one would be unable to read.
+func DryReplay(from backup.Store) Replay {
+	return func(ctx context.Context, p Plan) (entity.Erasures, error) {
+		damaged, err := backup.Verify(ctx, from, []backup.Backup{p.Backup}, func(backup.Progress) {})
+		if err != nil {
+			return nil, err
+		}
+		if len(damaged) > 0 {
+			return nil, &damaged[0]
+		}
+		return nil, Check(ctx, from, p, p.End(), nil)
+	}
+}
+
 // tail is what was found in the tail of a history. The Segment has the entries and the time that are accounted for.
 type tail struct {
 	Segment
