@@ -19,6 +19,7 @@ import (
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive"
+	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
 	"github.com/tidaldb/tidal/daemon/backup/crypt"
 	"github.com/tidaldb/tidal/daemon/base/ident"
 	"github.com/tidaldb/tidal/daemon/model/entity"
@@ -213,7 +214,7 @@ func (r storeReader) ahead(place, history string, backups []backup.Backup, log [
 
 	// Indexes mean nothing across a recovery, and the survivor has none of the writes after it.
 	newest := slices.IndexFunc(backups, func(b backup.Backup) bool { return b.ClusterID == r.survivor.ClusterID })
-	isRecovered := newest >= 0 && isRecoveredWithout(backups[newest].History, history)
+	isRecovered := newest >= 0 && follow.IsRecoveredWithout(backups[newest].History, history)
 	if isRecovered {
 		history = backups[newest].History
 		known = r.seen
@@ -224,12 +225,6 @@ func (r storeReader) ahead(place, history string, backups []backup.Backup, log [
 		return nil
 	}
 	return &storeAhead{Index: end.Range.LastIndex, Until: end.Range.To, Restore: r.restoreCommand(place, end), Recovered: isRecovered}
-}
-
-// isRecoveredWithout reports whether the history named stored began with a recovery that is not in the past of own.
-func isRecoveredWithout(stored, own string) bool {
-	epoch := ident.EpochOf(stored)
-	return stored != own && epoch > 0 && epoch >= ident.EpochOf(own)
 }
 
 // refuseSecondCluster returns a refusal if a store shows that the cluster has gone on without p's survivor, unless override

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/zeebo/blake3"
 
@@ -27,16 +28,26 @@ var ErrStoreAhead = errors.New("the store has writes, possibly including user de
 var errRolledBack = fmt.Errorf("%w, because they were started from older copies of their disks; "+
 	"restore from the store, or give those writes up and use another store", ErrStoreAhead)
 
-// CheckNotAbandoned returns an error if a store's backups show that a recovery has ended the history of s. The members that
-// it gave up can still form a majority, and a backup from them would hide the recovered cluster's writes from a restore.
+// CheckNotAbandoned returns an error if a store's backups, newest first, show that a recovery has ended the history of s. The
+// members that it gave up can still form a majority, or be recovered separately, and a backup from them would hide the
+// recovered cluster's writes from a restore.
 func CheckNotAbandoned(s api.Snapshot, backups []backup.Backup) error {
-	for _, b := range backups {
-		if b.ClusterID == s.ClusterID && ident.EpochOf(b.History) > ident.EpochOf(s.History) {
-			return fmt.Errorf("%w, because the cluster was recovered without them; "+
-				"stop them, restore from the store, or give those writes up and use another store", ErrStoreAhead)
-		}
+	own := slices.DeleteFunc(slices.Clone(backups), func(b backup.Backup) bool { return b.ClusterID != s.ClusterID })
+	hasLaterEpoch := slices.ContainsFunc(own, func(b backup.Backup) bool { return ident.EpochOf(b.History) > ident.EpochOf(s.History) })
+
+	// Separate recoveries have the same epoch. The store stays with the one that has the newest backup.
+	hasRival := len(own) > 0 && IsRecoveredWithout(own[0].History, s.History)
+	if hasLaterEpoch || hasRival {
+		return fmt.Errorf("%w, because the cluster was recovered without them; "+
+			"stop them, restore from the store, or give those writes up and use another store", ErrStoreAhead)
 	}
 	return nil
+}
+
+// IsRecoveredWithout reports whether the history named stored began with a recovery that is not in the past of own.
+func IsRecoveredWithout(stored, own string) bool {
+	epoch := ident.EpochOf(stored)
+	return stored != own && epoch > 0 && epoch >= ident.EpochOf(own)
 }
 
 // checkFork returns a *FatalError if the newest entries in the store differ from the cluster's. By Raft's Log Matching Property,

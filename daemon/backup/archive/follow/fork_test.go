@@ -22,29 +22,31 @@ func (w *world) fork(lost uint64) {
 }
 
 func TestRun_LeavesTheStoreToARecoveredHistory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		abandoned := ident.History{}.Name(ident.ClusterID{})
-		recovered := ident.History{Epoch: 1, Nonce: 7}.Name(ident.ClusterID{})
+	recovered := ident.History{Epoch: 1, Nonce: 7}.Name(ident.ClusterID{})
+	for name, other := range map[string]ident.History{"the original": {}, "a separate recovery": {Epoch: 1, Nonce: 8}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(1)
+				w.history = recovered
+				w.write(10)
+				stop := w.follow(0)
+				w.writeFor(time.Minute)
+				_ = stop(false)
 
-		w := newWorld(1)
-		w.history = recovered
-		w.write(10)
-		stop := w.follow(0)
-		w.writeFor(time.Minute)
-		_ = stop(false)
+				w.locked(func() { w.history = other.Name(ident.ClusterID{}) })
+				w.write(5)
+				stop = w.follow(0)
+				w.writeFor(time.Minute)
 
-		w.locked(func() { w.history = abandoned })
-		w.write(5)
-		stop = w.follow(0)
-		w.writeFor(time.Minute)
-
-		if err := stop(false); !errors.Is(err, ErrStoreAhead) {
-			t.Errorf("Run = %v", err)
-		}
-		if newest := w.ranges(t)[0].History; newest != recovered {
-			t.Errorf("the store's newest history is %s, want %s", newest, recovered)
-		}
-	})
+				if err := stop(false); !errors.Is(err, ErrStoreAhead) {
+					t.Errorf("Run = %v", err)
+				}
+				if newest := w.ranges(t)[0].History; newest != recovered {
+					t.Errorf("the store's newest history is %s, want %s", newest, recovered)
+				}
+			})
+		})
+	}
 }
 
 func TestRun_NeverContinuesTheStoreWithAForkedLog(t *testing.T) {
