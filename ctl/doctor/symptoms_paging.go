@@ -78,7 +78,7 @@ var pagingSymptoms = []Symptom{
 		Command: "tidalctl explain other_cluster",
 		Steps: []string{
 			"choose the cluster to keep: in the newer cluster's /cluster/status/local, identity.other_clusters marks the original; after a deliberate restore, keep the restored cluster instead",
-			"back up the other cluster: tidalctl backup save STORE",
+			"back up the other cluster: tidalctl --endpoint URL backup save STORE",
 			"stop all of the other cluster's members, move their data directories aside, and start them with the cluster_id that you are keeping",
 			"if the cluster that you are keeping has lost quorum: tidalctl recover plan --out plan.json",
 			"if the two are unrelated: tidalctl members remove NAME, and give each its own peer key",
@@ -100,7 +100,7 @@ var pagingSymptoms = []Symptom{
 		Command: "tidalctl explain split_history",
 		Steps: []string{
 			"choose the cluster to keep, and send all clients to it; to look at one of them: tidalctl --endpoint URL status",
-			"save the other cluster's writes in a new store: tidalctl --endpoint URL backup save STORE",
+			"before you repair the network, which stops the members that were given up, save the other cluster's writes in a new store: tidalctl --endpoint URL backup save STORE",
 			"stop all of the other cluster's members, move their data directories aside, and start them with --seed and --rejoin",
 			"repeat the writes and user deletions that only the other cluster received",
 			"if the other cluster has written to the backup store, use a new one: tidalctl backup enable NEW_STORE",

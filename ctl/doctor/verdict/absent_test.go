@@ -50,3 +50,27 @@ func TestNext_NamesAMemberAndItsReplacementOnce(t *testing.T) {
 		t.Errorf("the advice is %q", next.Text)
 	}
 }
+
+func TestNext_DoesNotReconnectAMemberThatMayHaveBeenRecovered(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "c", "timeout", 0)
+	scenes.Row(&s, "c").LastSeen = new(s.At.Add(-70 * time.Second))
+	scenes.Row(&s, "a").Upkeep = &api.Upkeep{BackupAgents: []api.BackupOffer{{Agent: "a", Stores: []api.StoreOffer{{Ahead: true}}}}}
+
+	if next := verdict.OfStatus(s).Next; next.Command != "tidalctl explain split_history" || !strings.Contains(next.Text, "c may have been recovered") {
+		t.Errorf("the advice is %q, %s", next.Text, next.Command)
+	}
+}
+
+func TestNext_DoesNotKeepTheMembersOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	s := scenes.Status([]string{"a", "b", "c"}, 0)
+	scenes.Lose(&s, "b", "wrong_member", 0)
+	scenes.Lose(&s, "c", "wrong_member", 0)
+	scenes.Row(&s, "a").Identity = &api.Identity{Others: []api.OtherCluster{{ClusterID: "theirs", Member: "b", Original: true}}}
+
+	if next := verdict.OfStatus(s).Next; !strings.Contains(next.Text, "Keep a if") {
+		t.Errorf("the advice is %q", next.Text)
+	}
+}

@@ -45,7 +45,7 @@ func secondCluster(s *situation) *found {
 		}
 		for _, other := range r.Identity.Others {
 			if other.Original {
-				return &found{members: s.members(), value: other.ClusterID}
+				return &found{members: s.members(not(failsWith("wrong_member"))), value: other.ClusterID}
 			}
 			if !slices.Contains(others, other.Member) {
 				others = append(others, other.Member)
@@ -53,6 +53,23 @@ func secondCluster(s *situation) *found {
 		}
 	}
 	return when(len(others) > 0, &found{members: others, value: s.ClusterID})
+}
+
+// splitHistory finds a split brain after a recovery. The side that was given up sees only that a voter is silent, and that a
+// backup store is ahead of it. The usual cure for that voter would stop this side before its writes are saved.
+func splitHistory(s *situation) *found {
+	if s.Health.Has(api.ReasonSplitHistory) {
+		return &found{}
+	}
+
+	isAhead := func(agent api.BackupOffer) bool {
+		return slices.ContainsFunc(agent.Stores, func(store api.StoreOffer) bool { return store.Ahead })
+	}
+	f := when(slices.ContainsFunc(s.BackupAgents(), isAhead), among(s.voters(silent)))
+	if f != nil {
+		f.action = "{member} may have been recovered separately, so back up before you reconnect it"
+	}
+	return f
 }
 
 // awaitedCluster finds members with empty disks that have not reached their existing cluster. If a member of

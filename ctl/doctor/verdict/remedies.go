@@ -47,7 +47,7 @@ func blockers() []Remedy {
 		{
 			Code: "split_history", Kind: Outside, Symptom: "Members that a recovery gave up are running as a second cluster (split brain).",
 			Action: "Two clusters accept writes, so choose one and stop the other", Lead: "Steps:", Command: "tidalctl explain split_history",
-			find: reason(api.ReasonSplitHistory),
+			find: splitHistory,
 		},
 		{
 			Code: "restoring", Kind: Wait, Symptom: "One member is restoring a backup, or the other voters are fetching the restored data.", Within: 2 * time.Hour,
