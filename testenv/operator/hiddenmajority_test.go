@@ -42,35 +42,54 @@ func (c *cluster) runThrough(ctx context.Context, m *machine, network http.Round
 	return exit, strings.Join(strings.Fields(notes.String()), " ")
 }
 
+// followInto archives the log to store through c's first machine, until stop is called.
+func (c *cluster) followInto(store string) (stop func()) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	var follower sync.WaitGroup
+	follower.Go(func() { c.runThrough(ctx, c.machines[0], c.web, "backup", "follow", store) })
+	return func() {
+		cancel()
+		follower.Wait()
+	}
+}
+
 func TestRecovery_IsRefusedWhileAHiddenMajorityIsBackedUp(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		store := c.t.TempDir()
-		following, stop := context.WithCancel(c.t.Context())
-		var follower sync.WaitGroup
-		defer follower.Wait()
-		defer stop()
-		follower.Go(func() { c.runThrough(following, c.machines[0], c.web, "backup", "follow", store) })
+		stop := c.followInto(store)
 		pass(settleTime)
 
 		alone := c.machines[2]
 		c.isolate(alone, true, true)
-		pass(settleTime)
+		stop()
 
-		plan := func(flags ...string) (int, string) {
-			args := append([]string{"recover", "plan", "--store", store, "--out", filepath.Join(c.t.TempDir(), "plan.json")}, flags...)
-			return c.runThrough(c.t.Context(), alone, oneSide{c.web, c.url(alone)}, args...)
+		want := func(when string, wantExit int, part string, args ...string) {
+			exit, notes := c.runThrough(c.t.Context(), alone, oneSide{c.web, c.url(alone)}, args...)
+			if exit != wantExit || !strings.Contains(notes, part) {
+				c.fail("%s, %q exits with %d, want %d and %q: %s", when, args, exit, wantExit, part, notes)
+			}
 		}
-		if exit, notes := plan(); exit != exitcode.Refused || !strings.Contains(notes, "a majority of the members is still running") {
-			c.fail("beside a running majority, the plan exits with %d: %s", exit, notes)
+		plan := func(when string, wantExit int, part string, flags ...string) (file string) {
+			file = filepath.Join(c.t.TempDir(), "plan.json")
+			want(when, wantExit, part, append([]string{"recover", "plan", "--store", store, "--out", file}, flags...)...)
+			return file
 		}
-		if exit, notes := plan("--override=newer_log"); exit != exitcode.OK {
-			c.fail("with the override, the plan exits with %d: %s", exit, notes)
-		}
+
+		pass(settleTime)
+		early := plan("between two followers", exitcode.OK, "wrote")
+
+		defer c.followInto(store)()
+		pass(settleTime)
+		plan("beside a running majority", exitcode.Refused, "a majority of the members is still running")
+		want("beside a running majority", exitcode.Refused, "a majority may be running", "recover", "apply", early, "--confirm="+alone.name)
+
+		forced := plan("with the override", exitcode.OK, "wrote", "--override=newer_log")
+		pass(settleTime)
+		want("with the override", exitcode.OK, "", "recover", "apply", forced, "--dry-run")
 
 		c.kill(c.machines[0])
 		c.kill(c.machines[1])
-		if exit, notes := plan(); exit != exitcode.OK {
-			c.fail("right after the majority was lost, the plan exits with %d: %s", exit, notes)
-		}
+		last := plan("right after the majority was lost", exitcode.OK, "wrote")
+		want("after the majority was lost", exitcode.OK, "", "recover", "apply", last, "--confirm="+alone.name)
 	})
 }

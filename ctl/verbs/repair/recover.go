@@ -315,7 +315,9 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	if err := checkFromHere(ctx, f, c, p); err != nil {
 		return ctl.Failed(notDone, err)
 	}
-	p.StoreIndex = 0 // A survivor of the last release would reject the field.
+	// A survivor of the last release would reject these fields.
+	p.StoreIndex = 0
+	p.StoreQuietSince = time.Time{}
 
 	ctx, cancel := f.Within(ctx, recoverTimeout)
 	defer cancel()

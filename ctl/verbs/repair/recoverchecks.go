@@ -145,7 +145,8 @@ func survivorCheck(p api.RecoverPlan, now api.RecoverView) api.Check {
 }
 
 // storesCheck fails if a backup store has received writes that p does not know of, because they may include user deletions.
-// A store that cannot be read does not hold up the recovery.
+// It also fails if the log has started to arrive again, because an idle majority would show in no other way. A store that
+// cannot be read does not hold up the recovery.
 func storesCheck(ctx context.Context, f *kit.Factory, p api.RecoverPlan, running []api.LocalStatus) api.Check {
 	ctx, cancel := context.WithTimeout(ctx, storeRecheckTimeout)
 	defer cancel()
@@ -156,9 +157,14 @@ func storesCheck(ctx context.Context, f *kit.Factory, p api.RecoverPlan, running
 
 	check := kit.Passed("stores", "no backup store is known to have writes that the plan has not seen")
 	for _, r := range reader.readAll(ctx, storeSearch{}.places(f, p, running)) {
-		if r.Ahead != nil {
+		switch {
+		case r.Ahead != nil:
 			check.OK = false
 			check.Detail = fmt.Sprintf("the backup store %s has writes up to index %d, which the plan has not seen; make a new plan on this machine", r.Store, r.Ahead.Index)
+		case !p.StoreQuietSince.IsZero() && r.lastWrite.After(p.StoreQuietSince):
+			check.OK = false
+			check.Detail = fmt.Sprintf("the backup store %s has received the log up to %s, which the plan has not seen, so a majority may be running; "+
+				"make a new plan on this machine", r.Store, timestamp(r.lastWrite))
 		}
 	}
 	return check

@@ -88,6 +88,8 @@ func withStores(p api.RecoverPlan, canErase bool, known tombstones, reports []st
 			p.StoreIndex = max(p.StoreIndex, r.Ahead.Index)
 		}
 	}
+	p.StoreQuietSince = quietSince(reports)
+
 	missing := entity.MergeErasures(sets...).For(known.salt).Without(known.users)
 
 	room := api.MaxRecoverErasureBytes

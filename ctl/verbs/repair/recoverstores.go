@@ -94,7 +94,8 @@ type storeReport struct {
 	Ahead *storeAhead `json:"ahead,omitempty"`
 
 	users      entity.Erasures
-	isFollowed bool // the store is still receiving the cluster's log
+	isFollowed bool      // the store is still receiving the cluster's log
+	lastWrite  time.Time // of the cluster's latest log segment, or zero if that is unknown
 }
 
 // storeAhead is the end of a store that goes further than the survivor's log.
@@ -190,12 +191,13 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 	}
 	report.Ahead = r.ahead(report.Store, history, catalog.Backups, log)
 
-	if r.watches {
-		// The watch runs beside the rest, so that it does not use up the time for reading deletions.
-		var watching sync.WaitGroup
-		defer watching.Wait()
-		watching.Go(func() { report.isFollowed = backupagent.IsFollowed(ctx, store, r.survivor.ClusterID) })
-	}
+	// The watch runs beside the rest, so that it does not use up the time for reading deletions.
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		report.isFollowed = r.watches && backupagent.IsFollowed(ctx, store, r.survivor.ClusterID)
+		report.lastWrite, _ = backupagent.LastWrite(ctx, store, r.survivor.ClusterID) // No store may hold up a recovery.
+	})
 
 	if !r.survivor.CanErase {
 		return nil
@@ -253,6 +255,19 @@ func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []st
 		}
 	}
 	return nil
+}
+
+// quietSince returns the value of api.RecoverPlan.StoreQuietSince.
+func quietSince(reports []storeReport) (since time.Time) {
+	for _, r := range reports {
+		if r.isFollowed {
+			return time.Time{}
+		}
+		if r.lastWrite.After(since) {
+			since = r.lastWrite
+		}
+	}
+	return since
 }
 
 // decrypted returns store, which was opened at place without keys, in a form whose contents can be read.
