@@ -112,7 +112,8 @@ func TestRetention_ACopyThatIsAwayHoldsTheLogBack(t *testing.T) {
 
 func TestRetention_AnotherMemberTakesOverBeforeTheLogIsFull(t *testing.T) {
 	t.Parallel()
-	l := newShardLab(t, 200<<10)
+	// The log is measured in segments of 64 KiB, so grow has to exceed half of the limit by a whole one.
+	l := newShardLab(t, 176<<10)
 	gone, next := l.b.id(), l.b.status().Applied+1
 	l.b.stop()
 	l.grow()
