@@ -165,7 +165,7 @@ func (p Picture) queueOf(m Member) []finding {
 		return []finding{{text: m.Name + " first hands over its " + writes}}
 	}
 
-	text := m.Name + " cannot hand over its " + writes + ", which would be lost unless it reaches a healthy member again, and it keeps accepting more; " +
+	text := m.Name + " cannot hand over its " + writes + ", which would be lost unless it reaches a healthy member again, and it may accept more; " +
 		"if it can reach one now, " + p.rescue(m)
 	return []finding{{text: text, lost: true, count: q.Writes, unit: "writes"}}
 }
