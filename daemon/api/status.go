@@ -506,6 +506,8 @@ type Roster struct {
 	Tombstones []Tombstone `json:"tombstones"`
 	// Drains may include drains that have expired while there was no leader.
 	Drains []Drain `json:"drains,omitempty"`
+	// Recovered is set if the cluster has ever been recovered from the loss of its majority.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // Member is one roster entry.

@@ -28,6 +28,7 @@ func RosterOf(r membership.Roster) api.Roster {
 	for _, d := range r.Drains {
 		out.Drains = append(out.Drains, r.Describe(d))
 	}
+	out.Recovered = r.History.Epoch > 0
 	return out
 }
 
@@ -104,8 +105,10 @@ func openRemovals(r api.Roster) []api.Tombstone {
 	lastRemoved := slices.DeleteFunc(slices.Clone(r.Tombstones), isEarlier)
 	voters := slices.DeleteFunc(slices.Clone(r.Members), func(m api.Member) bool { return m.Role != api.RoleVoter })
 
-	// Only a recovery removes several members at once. After any later removal, the cluster's size is the operator's choice.
-	isRebuilding := len(lastRemoved) > 1 && len(voters) < wantedVoters
+	// Only a recovery removes several members at once. If it gave up just one, it looks like any other removal, but two
+	// voters are hardly ever what an operator wants. Any other size is the operator's choice.
+	isFromRecovery := len(lastRemoved) > 1 || r.Recovered && len(voters) == 2
+	isRebuilding := isFromRecovery && len(voters) < wantedVoters
 
 	return slices.DeleteFunc(slices.Clone(r.Tombstones), func(t api.Tombstone) bool {
 		return t.Acked && (!isRebuilding || isEarlier(t))

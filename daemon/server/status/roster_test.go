@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
+	"github.com/tidaldb/tidal/daemon/model/membership"
 )
 
 func TestOpenRemovals_KeepsThoseOfARecoveryUntilTheClusterIsRebuilt(t *testing.T) {
@@ -33,5 +34,20 @@ func TestOpenRemovals_KeepsThoseOfARecoveryUntilTheClusterIsRebuilt(t *testing.T
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: the open removals are %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestOpenRemovals_KeepsTheOnlyMemberThatARecoveryGaveUp(t *testing.T) {
+	roster := membership.Roster{
+		Members:    slices.Repeat([]membership.Member{{Role: membership.RoleVoter}}, 2),
+		Tombstones: []membership.Tombstone{{Name: "a", Notified: true, Acked: true}},
+	}
+	if open := openRemovals(RosterOf(roster)); len(open) != 0 {
+		t.Errorf("after a removal, the open removals are %v", open)
+	}
+
+	roster.History.Epoch = 1
+	if open := openRemovals(RosterOf(roster)); len(open) != 1 {
+		t.Errorf("after a recovery, the open removals are %v, want a's", open)
 	}
 }
