@@ -25,6 +25,10 @@ const (
 // relayTo returns the URL under which the member at base relays requests to the member called name. If that is the member
 // at base itself, it runs them. The marker in the fragment is never sent; it tells such a URL from an endpoint with a path.
 func relayTo(base *url.URL, name string) *url.URL {
+	if isRelayed(base) { // Members do not relay a request twice.
+		base = base.JoinPath("..", "..")
+	}
+
 	u := base.JoinPath(api.PathRelay, segment(name))
 	u.Fragment = relayMarker
 	return u
