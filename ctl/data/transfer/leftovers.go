@@ -67,6 +67,6 @@ func (p *Plan) onlyLeftoversRemain(ctx context.Context) (bool, error) {
 }
 
 func leftoverWarning(names []string) string {
-	return fmt.Sprintf("the target keeps %s from an earlier run, although the source no longer lists it; later changes will not "+
-		"reach it, not even the deletion of a user, so delete it in the target unless you need it", quoted(names))
+	return fmt.Sprintf("the target keeps %s from an earlier run, although the source no longer lists it; it may hold users who have "+
+		"since been deleted, and later deletions will not reach it, so delete it in the target unless you need it", quoted(names))
 }
