@@ -170,11 +170,11 @@ func TestRecoverPlan_RefusesIfTheStoreHasALaterRecovery(t *testing.T) {
 	restore := "tidalctl backup restore " + store + "@02"
 
 	exit, out, errs := run(t, survivor, "recover", "plan", "--out", file)
-	if exit != exitcode.Refused || !strings.Contains(errs, "newer_log") || !strings.Contains(errs, restore) {
+	if exit != exitcode.Refused || !strings.Contains(errs, "split_brain") || !strings.Contains(errs, restore) {
 		t.Fatalf("recover plan: exit %d\n%s%s", exit, out, errs)
 	}
 
-	exit, out, errs = run(t, survivor, "recover", "plan", "--out", file, "--override=newer_log")
+	exit, out, errs = run(t, survivor, "recover", "plan", "--out", file, "--override=split_brain")
 	if exit != exitcode.OK || !strings.Contains(out, restore) {
 		t.Fatalf("recover plan with the override: exit %d\n%s%s", exit, out, errs)
 	}

@@ -122,9 +122,9 @@ type RecoverPlan struct {
 
 	// StoreIndex is the last index in the backup stores that were read, if that is after the recovered log. The survivor ignores it.
 	StoreIndex uint64 `json:"store_index,omitempty"`
-	// StoreQuietSince is the time of the last log segment in those stores, unless one of them was still receiving the log. The
-	// survivor ignores it.
-	StoreQuietSince time.Time `json:"store_quiet_since,omitzero"`
+	// QuietStores has the time of the last log segment in each of those stores, unless one of them was still receiving the log.
+	// The survivor ignores it.
+	QuietStores map[string]time.Time `json:"quiet_stores,omitempty"`
 	// Erasures has the user deletions that the backup stores have and the survivor may lack, in the format of a store's
 	// erasure files. The recovery repeats them.
 	Erasures []byte `json:"erasures,omitempty"`

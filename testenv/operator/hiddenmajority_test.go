@@ -43,10 +43,14 @@ func (c *cluster) runThrough(ctx context.Context, m *machine, network http.Round
 }
 
 // followInto archives the log to store through c's first machine, until stop is called.
+// The follower reaches no other machine.
 func (c *cluster) followInto(store string) (stop func()) {
+	first := c.machines[0]
+	network := oneSide{c.web, c.url(first)}
+
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var follower sync.WaitGroup
-	follower.Go(func() { c.runThrough(ctx, c.machines[0], c.web, "backup", "follow", store) })
+	follower.Go(func() { c.runThrough(ctx, first, network, "backup", "follow", store) })
 	return func() {
 		cancel()
 		follower.Wait()
@@ -83,7 +87,8 @@ func TestRecovery_IsRefusedWhileAHiddenMajorityIsBackedUp(t *testing.T) {
 		plan("beside a running majority", exitcode.Refused, "a majority of the members is still running")
 		want("beside a running majority", exitcode.Refused, "a majority may be running", "recover", "apply", early, "--confirm="+alone.name)
 
-		forced := plan("with the override", exitcode.OK, "wrote", "--override=newer_log")
+		plan("with another check's override", exitcode.Refused, "--override=split_brain", "--override=newer_log")
+		forced := plan("with the override", exitcode.OK, "wrote", "--override=split_brain")
 		pass(settleTime)
 		want("with the override", exitcode.OK, "", "recover", "apply", forced, "--dry-run")
 
@@ -91,5 +96,34 @@ func TestRecovery_IsRefusedWhileAHiddenMajorityIsBackedUp(t *testing.T) {
 		c.kill(c.machines[1])
 		last := plan("right after the majority was lost", exitcode.OK, "wrote")
 		want("after the majority was lost", exitcode.OK, "", "recover", "apply", last, "--confirm="+alone.name)
+	})
+}
+
+func TestRecovery_ChecksAStoreAgainThatOnlyThePlanNames(t *testing.T) {
+	scenario(t, Incident{Voters: 3}, func(c *cluster) {
+		alone := c.machines[2]
+		c.isolate(alone, true, true)
+		pass(settleTime)
+
+		// The survivor is already cut off, so it never hears of this store.
+		store := c.t.TempDir()
+		stop := c.followInto(store)
+		pass(settleTime)
+		stop()
+		pass(settleTime)
+
+		file := filepath.Join(c.t.TempDir(), "plan.json")
+		network := oneSide{c.web, c.url(alone)}
+		if exit, notes := c.runThrough(c.t.Context(), alone, network, "recover", "plan", "--store", store, "--out", file); exit != exitcode.OK {
+			c.fail("recover plan exits with %d: %s", exit, notes)
+		}
+
+		defer c.followInto(store)()
+		pass(settleTime)
+
+		exit, notes := c.runThrough(c.t.Context(), alone, network, "recover", "apply", file, "--confirm="+alone.name)
+		if exit != exitcode.Refused || !strings.Contains(notes, "which the plan has not seen") {
+			c.fail("beside a running majority, recover apply exits with %d, want a refusal: %s", exit, notes)
+		}
 	})
 }

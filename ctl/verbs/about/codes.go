@@ -125,6 +125,7 @@ var commandCodes = []struct{ code, title, try string }{
 		"to accept the counts, run the command again; for exact counts, stop the clients and delete the collections first",
 	},
 	{"source_differs", "Rows in the file have changed since it was imported", "import only the new rows, or import the whole file into a new collection"},
+	{"split_brain", "A backup store shows that the cluster has gone on without the survivor of a recovery plan", "use that cluster or restore its backup; to give up its writes, pass --override=split_brain"},
 	{"stale_bundle", "The bundle is missing a change made to the cluster, and could undo it", "refresh the cluster directory from a host and redo your change: tidalctl init NAME --from DIR"},
 	{"stale_directory", "This copy of the cluster's files is missing the latest change", "refresh the cluster directory from a host and redo your change: tidalctl init NAME --from DIR"},
 	{"target_has_data", "A target collection already contains data", "delete that collection, or for a copy or an import pass --merge"},

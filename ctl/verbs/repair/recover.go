@@ -83,15 +83,17 @@ The command reads the cluster's backup stores, so that the recovery erases the u
 deletions only a store has. It reads the stores that backup commands have reported to the
 members, the context's store, and those that you add with --store. If a store cannot be read
 within 30s (or --timeout), the plan is made without it and says so. If a store has writes that
-the survivor lacks, the plan shows the command that restores them instead. If a store is still
-receiving the log, a majority is running out of reach, and the command fails with newer_log.
+the survivor lacks, the plan shows the command that restores them instead. If a store shows
+that the cluster has gone on without the survivor, because a majority is running out of reach or
+has been recovered already, the command fails, unless you pass --override=split_brain.
 
 In a container with no writable directory, use "--out -" to write the plan to standard output
 and its summary to standard error. "--inspection -" reads any number of inspections from
 standard input.
 
 Exit 0: the plan was written. 6: there is nothing to recover or to recover from, or the plan
-would discard a newer log or queued writes. 7: no member with a log responded.`,
+would discard a newer log or queued writes, or split the cluster. 7: no member with a log
+responded.`,
 		Example: `  tidalctl recover plan --out plan.json
   tidalctl recover plan --out plan.json --inspection us-west.json
   tidalctl recover plan --out plan.json --store /mnt/backups/orders --identity key.txt
@@ -107,7 +109,7 @@ would discard a newer log or queued writes. 7: no member with a log responded.`,
 	cmd.Flags().StringVar(&file, "out", "", "write the plan to this file, which must not exist; - is standard output")
 	cmd.Flags().StringSliceVar(&inspections, "inspection", nil, "output `file` of tidald inspect -o json, for a member that is not running (repeatable)")
 	cmd.Flags().StringArrayVar(&search.extra, "store", nil, "also read user deletions from this backup `store` (repeatable)")
-	kit.OverrideFlag(cmd, &override, checkNewerLog, api.CheckLastCopy)
+	kit.OverrideFlag(cmd, &override, checkNewerLog, api.CheckLastCopy, checkSplitBrain)
 	kit.FlagFiles(cmd, "inspection", "out", "store")
 	return search.keys.AddIdentity(cmd)
 }
@@ -317,7 +319,7 @@ func runRecoverApply(ctx context.Context, f *kit.Factory, file, confirmed string
 	}
 	// A survivor of the last release would reject these fields.
 	p.StoreIndex = 0
-	p.StoreQuietSince = time.Time{}
+	p.QuietStores = nil
 
 	ctx, cancel := f.Within(ctx, recoverTimeout)
 	defer cancel()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -154,17 +155,19 @@ func storesCheck(ctx context.Context, f *kit.Factory, p api.RecoverPlan, running
 	// Without CanErase, the reader only finds where each store ends.
 	known := api.RecoverView{ClusterID: p.ClusterID, History: p.HistoryWas, Last: p.End()}
 	reader := storeReader{f: f, survivor: known, seen: p.StoreIndex}
+	places := storeSearch{extra: slices.Collect(maps.Keys(p.QuietStores))}.places(f, p, running)
 
 	check := kit.Passed("stores", "no backup store is known to have writes that the plan has not seen")
-	for _, r := range reader.readAll(ctx, storeSearch{}.places(f, p, running)) {
+	for _, r := range reader.readAll(ctx, places) {
+		quietSince, wasQuiet := p.QuietStores[r.Store]
 		switch {
 		case r.Ahead != nil:
 			check.OK = false
 			check.Detail = fmt.Sprintf("the backup store %s has writes up to index %d, which the plan has not seen; make a new plan on this machine", r.Store, r.Ahead.Index)
-		case !p.StoreQuietSince.IsZero() && r.lastWrite.After(p.StoreQuietSince):
+		case wasQuiet && r.lastWrite != nil && r.lastWrite.After(quietSince):
 			check.OK = false
 			check.Detail = fmt.Sprintf("the backup store %s has received the log up to %s, which the plan has not seen, so a majority may be running; "+
-				"make a new plan on this machine", r.Store, timestamp(r.lastWrite))
+				"make a new plan on this machine", r.Store, timestamp(*r.lastWrite))
 		}
 	}
 	return check

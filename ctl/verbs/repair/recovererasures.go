@@ -88,7 +88,7 @@ func withStores(p api.RecoverPlan, canErase bool, known tombstones, reports []st
 			p.StoreIndex = max(p.StoreIndex, r.Ahead.Index)
 		}
 	}
-	p.StoreQuietSince = quietSince(reports)
+	p.QuietStores = quietStores(reports)
 
 	missing := entity.MergeErasures(sets...).For(known.salt).Without(known.users)
 

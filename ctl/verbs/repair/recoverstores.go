@@ -32,6 +32,10 @@ const (
 	storeGrace = 3 * time.Second
 )
 
+// checkSplitBrain is the refusal code, and the name for --override, of the check that the cluster has not gone on without
+// a plan's survivor.
+const checkSplitBrain = "split_brain"
+
 // clusterStores returns the backup stores of a cluster, according to its running members.
 func clusterStores(clusterID string, running []api.LocalStatus, now time.Time) (places []string) {
 	cluster := api.Status{ClusterID: clusterID, At: now}
@@ -94,8 +98,8 @@ type storeReport struct {
 	Ahead *storeAhead `json:"ahead,omitempty"`
 
 	users      entity.Erasures
-	isFollowed bool      // the store is still receiving the cluster's log
-	lastWrite  time.Time // of the cluster's latest log segment, or zero if that is unknown
+	isFollowed bool       // the store is still receiving the cluster's log
+	lastWrite  *time.Time // of the cluster's latest log segment; zero if there is none, and nil if that is unknown
 }
 
 // storeAhead is the end of a store that goes further than the survivor's log.
@@ -196,7 +200,9 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 	defer watching.Wait()
 	watching.Go(func() {
 		report.isFollowed = r.watches && backupagent.IsFollowed(ctx, store, r.survivor.ClusterID)
-		report.lastWrite, _ = backupagent.LastWrite(ctx, store, r.survivor.ClusterID) // No store may hold up a recovery.
+		if last, err := backupagent.LastWrite(ctx, store, r.survivor.ClusterID); err == nil { // No store may hold up a recovery.
+			report.lastWrite = &last
+		}
 	})
 
 	if !r.survivor.CanErase {
@@ -232,7 +238,7 @@ func (r storeReader) ahead(place, history string, backups []backup.Backup, log [
 // refuseSecondCluster returns a refusal if a store shows that the cluster has gone on without p's survivor, unless override
 // accepts the loss of that cluster's writes.
 func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []string) error {
-	if slices.Contains(override, checkNewerLog) {
+	if slices.Contains(override, checkSplitBrain) {
 		return nil
 	}
 
@@ -240,34 +246,35 @@ func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []st
 		switch {
 		case r.Ahead != nil && r.Ahead.Recovered:
 			return &cmderr.RefusedError{
-				Code: checkNewerLog, Try: []string{r.Ahead.Restore},
+				Code: checkSplitBrain, Try: []string{r.Ahead.Restore},
 				Detail: fmt.Sprintf("the cluster has already been recovered, and %s lacks the writes since then, which the backup store %s has up to %s. "+
 					"If that cluster still runs, use it. Otherwise restore from the store. To recover without those writes, pass --override=%s",
-					p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkNewerLog),
+					p.Survivor.Name, r.Store, timestamp(r.Ahead.Until), checkSplitBrain),
 			}
 		case r.isFollowed:
 			return &cmderr.RefusedError{
-				Code: checkNewerLog, Try: []string{"tidalctl status  # on the host of a member that does not respond here"},
+				Code: checkSplitBrain, Try: []string{"tidalctl status  # on the host of a member that does not respond here"},
 				Detail: fmt.Sprintf("a majority of the members is still running, because the backup store %s keeps receiving their log. "+
 					"Repair the network between them and %s, or stop them. To split the cluster in two and give up their writes, pass --override=%s",
-					r.Store, p.Survivor.Name, checkNewerLog),
+					r.Store, p.Survivor.Name, checkSplitBrain),
 			}
 		}
 	}
 	return nil
 }
 
-// quietSince returns the value of api.RecoverPlan.StoreQuietSince.
-func quietSince(reports []storeReport) (since time.Time) {
+// quietStores returns the value of api.RecoverPlan.QuietStores.
+func quietStores(reports []storeReport) map[string]time.Time {
+	quiet := map[string]time.Time{}
 	for _, r := range reports {
 		if r.isFollowed {
-			return time.Time{}
+			return nil // The operator has accepted that a majority is running.
 		}
-		if r.lastWrite.After(since) {
-			since = r.lastWrite
+		if r.lastWrite != nil {
+			quiet[r.Store] = *r.lastWrite
 		}
 	}
-	return since
+	return quiet
 }
 
 // decrypted returns store, which was opened at place without keys, in a form whose contents can be read.
