@@ -97,7 +97,7 @@ func BackupStores(s api.Status) []BackupStore {
 const (
 	savingFirst = "the first backup is being saved"
 	noLeader    = "no leader responds"
-	noAgent     = "no backup agent is running, or none has a backup key"
+	noAgent     = "no backup agent has reported; it may be stopped, or lack a backup key"
 )
 
 func policyStores(s api.Status) (all []BackupStore) {
@@ -199,9 +199,11 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		if agents.known && len(agents.running) == 0 {
 			detail = joinDetails(detail, noAgent)
 		}
+
+		// Only the operator knows which case this is, and either command does harm in the other one.
 		return BackupStore{State: StorePaused, Detail: joinDetails(detail, failures), cure: cure{
-			"If this cluster is a copy, such as staging:",
-			"tidalctl backup disable --store " + words.Quote(p.Store),
+			"To resume backups, or to end them in a copy:",
+			"tidalctl explain backups_stopped",
 		}}
 	case !agents.known:
 		return BackupStore{State: StoreUnknown, Detail: noLeader}

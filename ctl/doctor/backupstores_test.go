@@ -77,7 +77,6 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 		start   = "sudo systemctl enable --now tidal-backup"
 		restart = "sudo systemctl restart tidal-backup"
 		enable  = "tidalctl backup enable '/my backups'"
-		disable = "tidalctl backup disable --store '/my backups'"
 		explain = "tidalctl explain backups_stopped"
 	)
 	neverRan := func(b *backedUp) {
@@ -135,7 +134,7 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 			b.lose(time.Hour)
 			b.policy.Host = "former"
 		}, doctor.StoreHostGone, doctor.Ticket, "is on former", "sudo " + enable},
-		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "--override=other_cluster", disable},
+		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "--override=other_cluster", explain},
 		{"restored in place a moment ago", func(b *backedUp) {
 			b.inherit(5 * time.Second)
 			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
@@ -143,12 +142,12 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 		{"restored in place, but not resumed", func(b *backedUp) {
 			b.inherit(time.Hour)
 			b.in.Regions[0].Upkeep.ReplacedClusters = []string{b.policy.ClusterID}
-		}, doctor.StorePaused, doctor.Warning, "paused", disable},
+		}, doctor.StorePaused, doctor.Warning, "paused", explain},
 		{"a store that has lost writes of the cluster", func(b *backedUp) {
 			b.lose(time.Second)
 			b.offer("b", api.StoreOffer{Failure: "the logs differ", Ahead: true})
 		}, doctor.StoreFailing, doctor.Ticket, "the logs differ", "tidalctl explain backups_stopped"},
-		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", disable},
+		{"restored days ago", func(b *backedUp) { b.inherit(2 * day) }, doctor.StorePaused, doctor.Ticket, "paused", explain},
 		{"a store that was just taken over", func(b *backedUp) {
 			b.lose(time.Second)
 			b.offer("b", api.StoreOffer{Failure: "not ours", Owner: "5a2c5e1459303eac"})

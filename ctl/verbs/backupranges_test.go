@@ -324,3 +324,13 @@ func TestBackupRestore_ExitsWithTheCodeOfDamageForADescription(t *testing.T) {
 		}
 	}
 }
+
+// The steps are often printed on a host with sudo, because only root can read the store there.
+func TestBackupRestore_SendsCommandsForAllHostsToTheClusterDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	storeLog(t, backup.Dir{Path: dir}, newYear)
+
+	const mark = "  # where you ran init"
+	backupSays(t, "restore "+dir, 0, "hosts restore "+dir+"@index=500"+mark, "hosts sync"+mark, "hosts start"+mark)
+}

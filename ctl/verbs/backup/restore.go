@@ -259,7 +259,9 @@ func restoreDocument(r restorePlan) output.Document {
 			Headline: fmt.Sprintf("%s can be restored: backup %.8s and %s, %s, %s", r.Target, r.Backup, words.Plural(r.Segments, "log segment"), words.Bytes(r.Bytes), checked),
 			Notes:    slices.Concat([]string{"nothing was changed; follow the steps for either systemd or Kubernetes"}, r.Erases.Lines(), r.Warnings),
 		}
-		v.Notes = append(v.Notes, "for a cluster created by init, one command does all of this: tidalctl hosts restore "+words.Quote(r.Store+"@"+r.Target))
+
+		allSteps := ctl.Elsewhere("tidalctl hosts restore "+words.Quote(r.Store+"@"+r.Target), "you ran init")
+		v.Notes = append(v.Notes, "for a cluster created by init, one command does all of this: "+allSteps)
 		for _, s := range r.Steps {
 			v.Sections = append(v.Sections, output.Section{Title: fmt.Sprintf("%s %d. %s", s.Platform, s.Number, s.Title), Lines: s.Commands})
 		}

@@ -3,6 +3,7 @@ package backup
 import (
 	"strings"
 
+	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/daemon/backup/place"
 )
@@ -61,8 +62,8 @@ func systemdSteps(r restorePlan, identity string, connect func(string) string) [
 	l := stepList{platform: "systemd"}
 	l.add(stopApplications(r))
 	l.add("If you created the cluster with tidalctl init, give every host, including any new machine, the current keys and member list, so that a revoked key stays revoked. "+
-		"Continue if these commands report only that members are missing, down or unable to start. If no host has survived, first delete any revoked keys from api.keys. Run them where you ran init:",
-		"tidalctl hosts sync", "tidalctl hosts start")
+		"Continue if these commands report only that members are missing, down or unable to start. If no host has survived, first delete any revoked keys from api.keys:",
+		ctl.Elsewhere("tidalctl hosts sync", "you ran init"), ctl.Elsewhere("tidalctl hosts start", "you ran init"))
 	l.add("On "+each+", stop the member and its backup agent, and move its data aside; if the directory is a mount point, move its contents. Remove the cluster_id setting if you use it:",
 		"sudo systemctl stop tidal-backup tidald", "sudo mv -T "+serviceData+" "+serviceData+`.before-"$(date +%Y%m%dT%H%M%S)"`)
 	l.add(where+", stage the backup. Continue only if this succeeds:", "sudo "+stage)
