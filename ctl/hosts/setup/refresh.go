@@ -104,8 +104,16 @@ func (r *Refresh) takeList() error {
 	// Hosts get a changed list only with their next bundles, so a directory that descends from their edition
 	// may have a newer one.
 	if f := r.Former; f != nil && f.record.Knows(t.Edition) && f.Serial > t.Serial {
-		list = f.Written(bundle.Settings)
-		r.record.Later = f.record.Later
+		var err error
+		list, err = withOwnEntry(f.Written(bundle.Settings), t)
+		if err != nil {
+			return err
+		}
+
+		r.record.Later = slices.Clone(f.record.Later)
+		if slices.Contains(t.Later, t.Member.Name) {
+			r.markLater(t.Member.Name)
+		}
 	}
 	if len(list) > 0 {
 		if err := r.Edit(bundle.Settings, func(text []byte) ([]byte, error) { return memberlist.Paste(text, list) }); err != nil {
@@ -134,6 +142,15 @@ func (r *Refresh) takeList() error {
 
 	r.followMembers()
 	return r.followScheme()
+}
+
+// withOwnEntry returns list with the member whose files t has, which another operator may have added.
+func withOwnEntry(list []byte, t *Truth) ([]byte, error) {
+	own, isKnown := memberlist.Find([]byte(t.List), t.Member.Name)
+	if _, isListed := memberlist.Find(list, t.Member.Name); isListed || !isKnown {
+		return list, nil
+	}
+	return memberlist.Set(list, own)
 }
 
 // chooseAuthority selects the CA given in o, or else a CA from the existing directory that the members still

@@ -146,6 +146,37 @@ func TestCombine_KeepsARevocationByHand(t *testing.T) {
 	}
 }
 
+// Adding a member makes no new edition, so either operator's member list can look like the newer one.
+func TestRefresh_ListsTheMemberThatItsFilesComeFrom(t *testing.T) {
+	t.Parallel()
+	ann := create(t, nil, "a", "b")
+	first := t.TempDir()
+	installOn(t, ann, "a", first)
+	bob := refreshFrom(t, filepath.Join(t.TempDir(), "prod"), must(ReadSource(first, nil)))
+
+	add := func(d *Tx, name string) {
+		m := must(bundle.ParseMember(name))
+		check(t, d.Add(m, must(ann.NewCertificate(m, "", nil, time.Now()))))
+		check(t, d.Publish())
+	}
+	add(ann, "c")
+	add(bob.Tx, "d")
+	add(bob.Tx, "e")
+
+	host := t.TempDir()
+	installOn(t, ann, "c", host)
+	r := refreshFrom(t, bob.Path, must(ReadSource(host, nil)))
+
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		if _, listed := r.Member(name); !listed {
+			t.Errorf("the directory does not list %s", name)
+		}
+	}
+	if !slices.Contains(r.record.Later, "c") {
+		t.Errorf("the members that were added later are %q, want c among them", r.record.Later)
+	}
+}
+
 // The earlier version has recorded neither the revocation, nor from which files the bundle on the host descends.
 func TestRefresh_NamesAKeyFromTheBundleOfAnEarlierVersion(t *testing.T) {
 	t.Parallel()
