@@ -434,7 +434,10 @@ func recoveredDocument(a api.RecoverAnswer, p api.RecoverPlan) output.Document {
 		return output.View{Notes: slices.Concat(
 			[]string{"next: wait until it is the leader:", "tidalctl wait --for=leader=" + a.Member},
 			recovery.ShardNotes(p),
-			[]string{"then start new members with --seed, each with an empty data directory", "a member that reuses a removed member's name also needs --rejoin"},
+			[]string{
+				"then add new members, each with an empty data directory: with tidalctl members add, or by starting them with --seed",
+				"a member that reuses a removed member's name also needs --rejoin",
+			},
 		), Sections: []output.Section{t}}
 	}}
 }
