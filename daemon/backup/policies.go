@@ -33,6 +33,9 @@ var policiesPattern = regexp.MustCompile(`^` + PoliciesDirectory + `/([0-9]{10})
 type Policies struct {
 	ClusterID string `json:"cluster_id"`
 	api.BackupPolicies
+	// Voters has the HTTP address of each of the cluster's voters, by name. After a disaster, it tells a restore which hosts may
+	// still have data.
+	Voters map[string]string `json:"voters,omitempty"`
 }
 
 // policiesFile is a file in PoliciesDirectory.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -247,4 +248,33 @@ func TestBackupEnable_TakesOverOnlyFromAClusterThatHasStoppedWriting(t *testing.
 	production.untilBackups("the takeover to be reported", func(s api.Status) bool {
 		return strings.Contains(doctor.BackupStores(s)[0].Detail, "has taken the store over")
 	})
+}
+
+func TestBackupAgent_RecordsTheVotersInTheStore(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := Start(t, Binary(t), Options{Nodes: 3})
+	p := &twoClusters{t: t, dir: t.TempDir()}
+	c.startAgent("a")
+	p.tidalctlOn(c, exitcode.OK, "backup enable DIR/store", "has a new backup")
+
+	untilVoters := func(members []api.DevMember) {
+		want := map[string]string{}
+		for _, m := range members {
+			want[m.Name] = strings.TrimPrefix(m.HTTP, "http://")
+		}
+
+		c.Until("the store's voters", func() error {
+			stored, err := backup.ReadPolicies(t.Context(), backup.Dir{Path: filepath.Join(p.dir, "store")})
+			if err == nil && !maps.Equal(stored.Voters, want) {
+				err = fmt.Errorf("they are %v, want %v", stored.Voters, want)
+			}
+			return err
+		})
+	}
+	untilVoters(c.Members)
+
+	last := c.Members[2].Name
+	p.tidalctlOn(c, exitcode.OK, "members remove "+last+" --confirm="+last, "")
+	untilVoters(c.Members[:2])
 }

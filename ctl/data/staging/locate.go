@@ -104,6 +104,17 @@ func Locate(ctx context.Context, source string, identity []string) (_ Point, war
 	return pointOf(r, pinned), append(warnings, erases.Lines()...), nil
 }
 
+// Voters returns backup.Policies.Voters of a store, or nil if they cannot be read, which must not prevent a restore.
+func Voters(ctx context.Context, where string, identity []string) map[string]string {
+	store, err := open(ctx, where, identity)
+	if err != nil {
+		return nil
+	}
+
+	policies, _ := backup.ReadPolicies(ctx, store) // The copy warns of corrupt policies.
+	return policies.Voters
+}
+
 func pointOf(r archive.Resolved, pinned archive.Target) Point {
 	p := Point{
 		Target:       pinned.String(),

@@ -62,6 +62,8 @@ type Restore struct {
 
 	reports reports
 	warned  []string
+	// storedVoters is Response.Voters from Reader's host.
+	storedVoters map[string]string
 }
 
 // Continues reports whether r carries on with an earlier run's attempt. It then moves no data.
@@ -105,6 +107,12 @@ func Prepare(ctx context.Context, c Cluster, o Options) (*Restore, error) {
 		return nil, alreadyRestored(r.Former)
 	}
 
+	// A leader knows the members better than the store does, and an unfinished attempt has already settled them.
+	if !o.HasLeader && !r.Found.IsUnfinished() {
+		if err := checkUnlisted(r.storedVoters, c, r.Without); err != nil {
+			return nil, err
+		}
+	}
 	if err := r.reports.checkStrangers(r.Plan); err != nil {
 		return nil, err
 	}
@@ -239,6 +247,7 @@ func (r *Restore) locate(ctx context.Context, voters []bundle.Member) error {
 	}
 	if r.Reader != "" {
 		r.warn("", responses[r.Reader].Warnings)
+		r.storedVoters = responses[r.Reader].Voters
 		return nil
 	}
 

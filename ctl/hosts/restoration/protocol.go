@@ -102,6 +102,7 @@ type Status struct {
 	Index     uint64 `json:"index"`
 	Ready     bool   `json:"ready"`
 	Detail    string `json:"detail"` // why it is not ready
+	Queued    int    `json:"queued"` // ack=local writes that the log does not have yet
 
 	// Strangers names the members of older clusters that have just called it.
 	Strangers []string `json:"strangers,omitempty"`
@@ -180,6 +181,8 @@ type Response struct {
 	Report Report        `json:"report,omitzero"`  // from Inspect, Await and the steps that change the host
 	Point  staging.Point `json:"point,omitzero"`   // from Locate
 	Pieces []Piece       `json:"pieces,omitempty"` // from Send; empty at the end of the copy
+	// Voters, from Locate, has the HTTP address of each voter that the store's cluster last had, by name.
+	Voters map[string]string `json:"voters,omitempty"`
 	// LacksCertificate, from Check, is set if neither the host nor the bundle has a certificate for the member.
 	LacksCertificate bool `json:"lacks_certificate,omitempty"`
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 )
 
 // RefusedError reports why a restore cannot begin or continue.
@@ -16,6 +18,8 @@ type RefusedError struct {
 	Continue string
 	// Hosts holds the errors of any hosts that are the cause.
 	Hosts HostsError
+	// Unlisted has the HTTP address of each voter, by name, that the restore would have left out unasked.
+	Unlisted map[string]string
 }
 
 func (e *RefusedError) Error() string { return e.Detail }
@@ -30,6 +34,7 @@ const (
 	CodeNoCertificate   = "certificate"
 	CodeNoVoter         = "no_voter"
 	CodeOtherCluster    = "other_cluster"
+	CodeUnlistedVoter   = "unlisted_voter"
 	CodeOvertaken       = "restore_overtaken"
 )
 
@@ -68,6 +73,25 @@ func goneOn(p Plan) error {
 func overtakenBy(other Plan) error {
 	detail := fmt.Sprintf("another operator has begun the restore %s of %s in the meantime", other.ID, other.Pinned())
 	return &RefusedError{Code: CodeOvertaken, Detail: detail}
+}
+
+// checkUnlisted returns a *RefusedError if the store's cluster had voters that are neither in c nor in without, as when
+// the cluster directory is outdated. Such a voter may have the only record of the latest user deletions. voters has their
+// HTTP addresses, by name.
+func checkUnlisted(voters map[string]string, c Cluster, without []string) error {
+	// A copy, such as staging, shares no address with the cluster that it copies.
+	ranOnSameHosts := slices.ContainsFunc(c.Members, func(m bundle.Member) bool { return voters[m.Name] == m.HTTPAddr })
+
+	unlisted := maps.Clone(voters)
+	maps.DeleteFunc(unlisted, func(name, _ string) bool { return c.Has(name) || slices.Contains(without, name) })
+	if !ranOnSameHosts || len(unlisted) == 0 {
+		return nil
+	}
+
+	detail := fmt.Sprintf("the backup store lists %s among the voters, but this cluster directory does not, so it may be outdated; "+
+		"a voter that is left out may have later writes, and the only record of later user deletions",
+		strings.Join(slices.Sorted(maps.Keys(unlisted)), ", "))
+	return &RefusedError{Code: CodeUnlistedVoter, Detail: detail, Unlisted: unlisted}
 }
 
 // checkStrangers returns a *RefusedError if a member that p would not stop is calling one of p's members. That

@@ -143,6 +143,35 @@ func TestRestore_ContinuesOnceAnOldMemberHasStoppedCalling(t *testing.T) {
 	w.expectData("new1 AB")
 }
 
+func TestRestore_LeavesOutNoVoterUnasked(t *testing.T) {
+	withNewVoter := map[string]string{"a": "a:9500", "b": "b:9500", "e": "e:9500"}
+	for name, c := range map[string]struct {
+		voters    map[string]string
+		options   restoration.Options
+		isRefused bool
+	}{
+		"an outdated directory":      {voters: withNewVoter, isRefused: true},
+		"a voter that is left out":   {voters: withNewVoter, options: restoration.Options{Without: []string{"e"}}},
+		"a leader that knows better": {voters: withNewVoter, options: restoration.Options{HasLeader: true}},
+		"a copy on other hosts":      {voters: map[string]string{"a": "prod-a:9500", "e": "prod-e:9500"}},
+		"a store without a record":   {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.storedVoters = c.voters
+			c.options.Source = latest
+
+			if c.isRefused {
+				w.expectRefusal(c.options, restoration.CodeUnlistedVoter)
+				w.expectData("old ABCD")
+				return
+			}
+			w.mustRestore(c.options)
+			w.expectData("new1 AB")
+		})
+	}
+}
+
 func TestRestore_RemembersWhichMembersItLeftOut(t *testing.T) {
 	w := newWorld(t)
 	w.machine("c").powerOff()

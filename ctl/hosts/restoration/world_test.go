@@ -45,6 +45,8 @@ type world struct {
 	reader       string   // the only member whose host can read the store
 	pinned       string   // cluster_id in the directory
 
+	storedVoters map[string]string // the voters that the store records
+
 	unjoined string          // a member that the roster lacks
 	relisted []bundle.Member // the members that have been put back in the directory
 
@@ -82,7 +84,7 @@ func newWorld(t *testing.T) *world {
 	w.voters = map[string][]string{"old": {"a", "b", "c"}}
 	w.ledger = map[string]string{"old": "ABCD"}
 	for _, name := range []string{"a", "b", "c", "d"} {
-		m := &machine{w: w, member: bundle.Member{Name: name}}
+		m := &machine{w: w, member: bundle.Member{Name: name, HTTPAddr: name + ":9500"}}
 		m.replace()
 		m.setData("old ABCD")
 		w.writeFile(filepath.Join(m.Disk.DataDir, "member"), "old")
@@ -393,6 +395,13 @@ func (m *machine) Locate(_ context.Context, source string, _ []string) (staging.
 		p.Target = strings.TrimPrefix(source, store+"@")
 	}
 	return p, nil, nil
+}
+
+func (m *machine) Voters(_ context.Context, where string, _ []string) map[string]string {
+	if where != store {
+		m.w.t.Errorf("the voters are read from %q, want %q", where, store)
+	}
+	return m.w.storedVoters
 }
 
 func (m *machine) Copy(_ context.Context, _ string, _ []string, p staging.Point, dir string) ([]string, error) {

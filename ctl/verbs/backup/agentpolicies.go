@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -10,70 +11,91 @@ import (
 	"github.com/tidaldb/tidal/daemon/base/beat"
 )
 
-// keepPolicies keeps the store's copy of the cluster's policies current. A change to another store's policy does not
-// restart the service, so it has to poll.
+// keepPolicies keeps the store's copy of the cluster's policies and voters current. A change to another store's policy
+// does not restart the service, so it has to poll.
 func (s *service) keepPolicies(ctx context.Context) error {
 	for ctx.Err() == nil {
 		s.mu.Lock()
 		ownsStore := !s.progress.SavedAt.IsZero() && s.takesOver == ""
-		stored := s.storedRevision
+		stored := s.storedPolicies
 		s.mu.Unlock()
 
 		if ownsStore {
-			s.savePolicies(ctx, stored+1)
+			s.savePolicies(ctx, stored)
 		}
 		beat.Sleep(ctx, reportEvery)
 	}
 	return nil
 }
 
-// savePolicies copies the cluster's policies to the store, unless their revision is below minRevision. After a failure,
-// keepPolicies tries again.
-func (s *service) savePolicies(ctx context.Context, minRevision uint64) {
-	revision, err := s.trySavePolicies(ctx, minRevision)
+// savePolicies copies the cluster's policies to the store, if they supersede stored. After a failure, keepPolicies tries
+// again.
+func (s *service) savePolicies(ctx context.Context, stored backup.Policies) {
+	saved, err := s.trySavePolicies(ctx, stored)
 	if err != nil && ctx.Err() == nil {
 		s.agent.log(s.policy.Store + ": the cluster's policies were not stored; trying again: " + err.Error())
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.storedRevision = max(s.storedRevision, revision)
+	if supersedes(saved, s.storedPolicies) {
+		s.storedPolicies = saved
+	}
 }
 
-// trySavePolicies returns the revision that needs no further attempt, or 0.
-func (s *service) trySavePolicies(ctx context.Context, minRevision uint64) (uint64, error) {
+// policiesOf returns what a store records about the cluster that status describes.
+func policiesOf(status api.Status) backup.Policies {
+	p := backup.Policies{ClusterID: status.ClusterID, BackupPolicies: status.BackupPolicies(), Voters: map[string]string{}}
+	for _, r := range status.Regions {
+		if r.Role == api.RoleVoter {
+			p.Voters[r.Name] = r.HTTPAddr
+		}
+	}
+	return p
+}
+
+// supersedes reports whether p has newer policies than stored, or the same policies and other voters.
+func supersedes(p, stored backup.Policies) bool {
+	if p.Revision != stored.Revision {
+		return p.Revision > stored.Revision
+	}
+	return !maps.Equal(p.Voters, stored.Voters)
+}
+
+// trySavePolicies returns the policies that it has saved, or the zero value.
+func (s *service) trySavePolicies(ctx context.Context, stored backup.Policies) (none backup.Policies, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, checkWithin)
 	defer cancel()
 
 	c, err := s.agent.connect(ctx)
 	if err != nil {
-		return 0, nil // The agent's loop logs that the cluster is unreachable.
+		return none, nil // The agent's loop logs that the cluster is unreachable.
 	}
 	status, _, err := c.Status(ctx)
-	all := status.BackupPolicies()
-	isCurrent := err == nil && status.ClusterID == s.cluster && all.Revision >= max(minRevision, s.policy.Version, 1)
-	if !isCurrent {
-		return 0, nil
+	all := policiesOf(status)
+	isCurrent := err == nil && all.ClusterID == s.cluster && all.Revision >= max(s.policy.Version, 1)
+	if !isCurrent || !supersedes(all, stored) {
+		return none, nil
 	}
 
 	// Another cluster may have taken the store over since the last backup.
 	catalog, err := backup.Scan(ctx, s.store)
 	if owner, _ := catalog.Owner(); err != nil || owner.ClusterID != s.cluster {
-		return 0, err
+		return none, err
 	}
 
 	err = s.checkRetention(ctx)
 	if _, isLost := errors.AsType[*backupagent.LostRetentionError](err); isLost {
-		return 0, nil // The store may still have the only record of that retention.
+		return none, nil // The store may still have the only record of that retention.
 	}
 	if err != nil {
-		return 0, err
+		return none, err
 	}
 
-	if err := backup.SavePolicies(ctx, s.store, backup.Policies{ClusterID: s.cluster, BackupPolicies: all}); err != nil {
-		return 0, err
+	if err := backup.SavePolicies(ctx, s.store, all); err != nil {
+		return none, err
 	}
-	return all.Revision, nil
+	return all, nil
 }
 
 // checkRetention is backupagent.CheckRetention for the policies in the store. It ignores corrupt ones, which the next

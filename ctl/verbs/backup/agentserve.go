@@ -48,7 +48,7 @@ type service struct {
 	lastStored time.Time // when the store has last accepted a segment
 	lastLine   string    // the follower's last message
 
-	storedRevision uint64 // the revision of the policies that were last copied to the store
+	storedPolicies backup.Policies // the policies that were last copied to the store
 }
 
 // serve implements backupagent.Options.Serve.
@@ -192,7 +192,7 @@ func (s *service) save(ctx context.Context) (backup.Backup, error) {
 	if err != nil {
 		return saved, err
 	}
-	s.savePolicies(ctx, 0) // "backup enable" returns once this backup is reported.
+	s.savePolicies(ctx, backup.Policies{}) // "backup enable" returns once this backup is reported.
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"github.com/tidaldb/tidal/ctl"
 	"github.com/tidaldb/tidal/ctl/base/cmderr"
 	"github.com/tidaldb/tidal/ctl/base/exitcode"
+	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/ssh"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -61,6 +62,14 @@ func (o *restoreOptions) explained(err error) error {
 		e.Try = []string{
 			o.line(o.Again, slices.Concat(o.Without, uncertified)) + "  # afterwards, complete both parts of tidalctl rotate authority, and add the member",
 			"tidalctl hosts fetch NAME HOST --ca-file FILE --ca-key-file FILE  # instead, if a colleague has the CA's key",
+		}
+	}
+	if refused.Code == restoration.CodeUnlistedVoter {
+		unlisted := slices.Sorted(maps.Keys(refused.Unlisted))
+		host := bundle.Member{HTTPAddr: refused.Unlisted[unlisted[0]]}.Host()
+		e.Try = []string{
+			commandLine([]string{"hosts", "fetch", "NAME", host}) + "  # to refresh the directory; then rerun the restore",
+			o.line(o.Again, slices.Concat(o.Without, unlisted)) + "  # only if those hosts are gone for good, or have left the cluster",
 		}
 	}
 

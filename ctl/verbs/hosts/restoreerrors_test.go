@@ -50,3 +50,16 @@ func TestRestoreAdvice_DoesNotInviteAnOvertakenOperatorToRerun(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreAdvice_RefreshesTheDirectoryFromAnUnlistedVoter(t *testing.T) {
+	t.Parallel()
+	o := &restoreOptions{Source: "/backups/orders"}
+	err := o.explained(&restoration.RefusedError{Code: restoration.CodeUnlistedVoter, Unlisted: map[string]string{"db4": "db4.example:9500"}})
+
+	refused, _ := errors.AsType[*cmderr.RefusedError](err)
+	fetches := strings.HasPrefix(refused.Try[0], "tidalctl hosts fetch NAME db4.example ")
+	leavesOut := strings.HasPrefix(refused.Try[1], "tidalctl hosts restore /backups/orders --without db4 ")
+	if !fetches || !leavesOut {
+		t.Errorf("the advice is %q", refused.Try)
+	}
+}

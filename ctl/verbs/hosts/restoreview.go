@@ -133,7 +133,18 @@ func restoreLossCheck(r *restoration.Restore) api.Check {
 	default:
 		lost += fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
 	}
+	for _, m := range r.Members {
+		lost += queuedLoss(m.Name, r.Report(m).Status)
+	}
 	return restoreWarning("loss", lost)
+}
+
+// queuedLoss describes the queued writes of a member, if it has any. They may be older than the restored point.
+func queuedLoss(member string, s restoration.Status) string {
+	if s.Queued == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; the restore also discards %s on %s", words.Plural(s.Queued, "queued ack=local write"), member)
 }
 
 // restoredCluster is the output of "hosts restore".

@@ -61,6 +61,7 @@ func (s restoredService) Status(ctx context.Context) restoration.Status {
 
 func restoreStatusOf(local api.LocalStatus) restoration.Status {
 	s := restoration.Status{ClusterID: local.ClusterID, Ready: local.Ready && local.Phase == api.PhaseServing}
+	s.Queued = local.Outbox.Pending
 	if len(local.Groups) > 0 {
 		s.Index = local.Groups[0].AppliedIndex
 	}

@@ -24,6 +24,11 @@ func (AgentBackups) Locate(ctx context.Context, source string, identity []string
 	return staging.Locate(ctx, source, identity)
 }
 
+// Voters implements Backups. It relies on an earlier call of Locate for the agent's environment.
+func (AgentBackups) Voters(ctx context.Context, store string, identity []string) map[string]string {
+	return staging.Voters(ctx, store, identity)
+}
+
 // Copy implements Backups.
 func (AgentBackups) Copy(ctx context.Context, store string, identity []string, p staging.Point, dir string) (warnings []string, _ error) {
 	if err := adoptAgentVariables(ctx, store); err != nil {

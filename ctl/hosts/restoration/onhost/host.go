@@ -43,6 +43,7 @@ type Service interface {
 // Backups reads backup stores, as the functions of package staging do.
 type Backups interface {
 	Locate(ctx context.Context, source string, identity []string) (_ staging.Point, warnings []string, _ error)
+	Voters(ctx context.Context, store string, identity []string) map[string]string
 	Copy(ctx context.Context, store string, identity []string, p staging.Point, dir string) (warnings []string, _ error)
 }
 
@@ -64,6 +65,9 @@ func (h Host) Do(ctx context.Context, step restoration.Step, request restoration
 	switch step {
 	case restoration.Locate:
 		response.Point, response.Warnings, err = h.Backups.Locate(ctx, request.Source, request.Identity)
+		if err == nil {
+			response.Voters = h.Backups.Voters(ctx, request.Plan.Store, request.Identity)
+		}
 	case restoration.Check:
 		return h.check(ctx, request)
 	case restoration.Copy:
