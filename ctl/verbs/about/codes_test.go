@@ -8,6 +8,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/data/transfer"
 	"github.com/tidaldb/tidal/ctl/doctor/verdict"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
+	"github.com/tidaldb/tidal/ctl/hosts/restoration"
 	"github.com/tidaldb/tidal/ctl/hosts/rotation"
 	"github.com/tidaldb/tidal/ctl/verbs/kit/hostaccess"
 	"github.com/tidaldb/tidal/daemon/api"
@@ -20,7 +21,9 @@ func TestExplanations_HaveAdviceAndErrorsOfCommands(t *testing.T) {
 		rotation.CodeUnfinished, rotation.CodeBusy, rotation.CodeMembersDiffer, rotation.CodeUnknownKey,
 		bundle.CodeStaleBundle, bundle.CodeNoCertificate, bundle.CodeFileElsewhere, hostaccess.CodeStaleDirectory, rotation.CodeUnknownName,
 		rotation.CodeUnwritten, rotation.CodeNotUsed, rotation.CodeNoRotation, rotation.CodeTooLate,
-		"clock_skew",
+		restoration.CodeAlreadyRestored, restoration.CodeUnfinished, restoration.CodeNoRestore, restoration.CodeHostNotReady,
+		restoration.CodeNoBackup, restoration.CodeNoCertificate, restoration.CodeNoVoter, restoration.CodeUnlistedVoter, restoration.CodeOvertaken,
+		"clock_skew", "members_changed", "not_mounted", "recipients", "still_running",
 	}
 	for _, r := range verdict.Remedies() {
 		codes = append(codes, r.Code)
