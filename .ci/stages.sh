@@ -10,16 +10,17 @@ source .ci/install.sh
 
 # Each combination of GOOS, GOARCH, CGO_ENABLED, -trimpath, -race and -fuzz compiles every dependency again, which takes
 # minutes. All stages therefore compile as a release does. That also tests the code that is shipped, links the tests without the
-# C toolchain, and lets clones in different directories share the build cache.
+# C toolchain, and lets clones in different directories share the build cache. Neither a release nor a test keeps the debug
+# information, so the compiler need not spend time on it.
 readonly default_cgo=${CGO_ENABLED:-} default_flags=${GOFLAGS:-}
-GOFLAGS="$(go env GOFLAGS) -trimpath"
+GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false"
 export GOFLAGS CGO_ENABLED=0
 
 # with_go_defaults runs a command with the settings of a developer's own `go` command.
 with_go_defaults() { CGO_ENABLED=$default_cgo GOFLAGS=$default_flags "$@"; }
 
 # The compiler and the linters are about a tenth faster if they collect garbage less often. Tests keep Go's default, see tuned_go_test.
-case $1 in binaries | generated | instrumented | lint | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
+case $1 in binaries | generated | lint | platforms) export GOGC=400 GOMEMLIMIT=4GiB ;; esac
 
 # soak runs tests with the tag soak, and prints what they log.
 soak() { go_test -tags soak -v "$@"; }
@@ -461,10 +462,6 @@ readonly slow_with_race='^\./(daemon|daemon/(cluster/member|query/columns|replic
 
 # raced_packages prints the packages of the short form: those that start goroutines in a member or in an application.
 raced_packages() { concurrent_packages ':!*_test.go' | grep -E '^\./(daemon|ctl/client|ctl/forward)(/|$)'; }
-
-# This fills Go's cache for the stage "race", which would otherwise compile for minutes while nothing else runs.
-# shellcheck disable=SC2046 # The paths of packages are single words.
-stage_instrumented() { CGO_ENABLED=1 go list -export -test -race -tags full $(raced_packages) > /dev/null; }
 
 # shellcheck disable=SC2086 # The paths of packages are single words.
 stage_race() { # -race also turns on the invariants of Pebble, which the tests of failing disks in daemon/state need.

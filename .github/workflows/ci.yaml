@@ -40,7 +40,12 @@ jobs:
           persist-credentials: false
       - id: list
         run: |
-          if [ "$DEEP" = true ]; then .ci/run parts | sed 's/^/deep /'; else .ci/run list | cut -d' ' -f1; fi > "$RUNNER_TEMP/stages"
+          if [ "$DEEP" = true ]; then
+            .ci/run parts | sed 's/^/deep /'
+          else
+            .ci/run list | cut -d' ' -f1
+            echo race # It does not fit into the short run on one machine, but here each stage has its own.
+          fi > "$RUNNER_TEMP/stages"
           stages=$(jq --raw-input --null-input --compact-output '[inputs]' "$RUNNER_TEMP/stages")
           echo "stages=$stages" >> "$GITHUB_OUTPUT"
         env:

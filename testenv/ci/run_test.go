@@ -39,7 +39,7 @@ func newRunner(t *testing.T, stages string) runner {
 	}
 	r := runner(t.TempDir())
 	script := row.ReplaceAllStringFunc(read(t, "run"), func(row string) string {
-		if slices.Contains([]string{"format", "lint", "containers", "mysql", "race", "sweeps", "mutants", "fuzz"}, strings.Fields(row)[0]) {
+		if slices.Contains([]string{"format", "lint", "drills", "containers", "mysql", "race", "sweeps", "mutants", "fuzz"}, strings.Fields(row)[0]) {
 			return row
 		}
 		return ""
@@ -91,7 +91,7 @@ func TestRun_SummaryHasTheSkips(t *testing.T) {
 func TestRun_FailsWithAStageOfAnyLane(t *testing.T) {
 	testenv.Slow(t)
 	r := newRunner(t, `"$(< failing)") echo "output of $1"; skip 'a part'; false; echo 'passed 1' >> "$CI_RECORD" ;;`)
-	for stage, last := range map[string]string{"format": "NOT RUN", "lint": "passed .*", "race": "passed .*"} {
+	for stage, last := range map[string]string{"format": "NOT RUN", "lint": "passed .*", "drills": "passed .*"} {
 		r.run(t, "echo "+stage+" > failing; .ci/run", 1, "output of "+stage,
 			stage+` +FAILED +0m\d\ds`, ` +to repeat the stage: .ci/run `+stage, `sweeps +`+last)
 	}
@@ -112,7 +112,7 @@ func TestRun_OnlyTheDeepRunHasTheDeepLane(t *testing.T) {
 	testenv.Slow(t)
 	r := newRunner(t, `fuzz) echo fuzzed ;;`)
 	for _, line := range []string{".ci/run", ".ci/run list"} {
-		if out := r.run(t, line, 0, "race .*"); strings.Contains(out, "fuzz") || strings.Contains(out, "mutants") {
+		if out := r.run(t, line, 0, "drills .*"); strings.Contains(out, "fuzz") || strings.Contains(out, "mutants") {
 			t.Errorf("%s has a stage of the deep lane:\n%s", line, out)
 		}
 	}
