@@ -156,7 +156,7 @@ func recoverMajority() Runbook {
 			"If the plan gives that member up, stop it before you apply the plan.\n\n" +
 			"The plan also reads the cluster's backup stores, so that [deleted users stay deleted](../docs/operate/recovery.md#what-the-plan-takes-from-backup-stores). " +
 			"If it names a store that it could not read, make it again with `--store` or `--identity`, or on a machine that has the store. " +
-			"You only have to repeat a deletion that reached no surviving member and no store.\n\n" +
+			"You only have to repeat a deletion that reached no surviving member and none of the stores that the plan has read.\n\n" +
 			"A Kubernetes pod has no writable directory for the plan, so keep it on your own machine. Run `kubectl -n tidal exec tidal-0 -- tidalctl recover plan --out - > plan.json`, " +
 			"and then `kubectl -n tidal exec -i tidal-0 -- tidalctl recover apply - --confirm=NAME < plan.json`.\n\n" +
 			"Recovery starts a new log history, so every change feed expires and its consumer has to read all the data again.\n\n" +

@@ -300,3 +300,62 @@ func TestRecoverApply_RefusesAPlanThatAStoreHasOvertaken(t *testing.T) {
 		}
 	}
 }
+
+// saveLater adds a backup of recoveredCluster to a store. history is empty for the original one.
+func saveLater(t *testing.T, store, history string, index uint64, day int) {
+	t.Helper()
+	snapshot := snapshotOf(recoveredCluster, "02")
+	snapshot.History = recoveredCluster + history
+	snapshot.Index = index
+	snapshot.Until = time.Date(2026, 12, day, 14, 0, 0, 0, time.UTC)
+	if _, err := backup.Save(t.Context(), backup.Dir{Path: store}, snapshot, one, snapshot.Until, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// enableIn records in store that recoveredCluster also backs up to other.
+func enableIn(t *testing.T, store, other string) {
+	t.Helper()
+	policies := backup.Policies{ClusterID: recoveredCluster}
+	policies.Revision = 2
+	policies.Stores = []api.BackupPolicy{
+		{Store: store, ClusterID: recoveredCluster, Enabled: true},
+		{Store: other, ClusterID: recoveredCluster, Enabled: true},
+		{Store: "/disabled", ClusterID: recoveredCluster},
+	}
+	if err := backup.SavePolicies(t.Context(), backup.Dir{Path: store}, policies); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestRecoverPlan_ReadsAStoreThatWasEnabledWithoutTheSurvivor(t *testing.T) {
+	t.Parallel()
+	former := storeWithErasures(t, recoveredCluster, 95)
+	current := storeWithErasures(t, recoveredCluster, 99, lostDeletion)
+	saveLater(t, current, "", 99, 26)
+	enableIn(t, former, current)
+	enableIn(t, current, former)
+
+	survivor := survivorWithStores(t, api.BackupRecord{SavedIn: api.SavedStore{At: time.Now(), Store: former}}, true)
+	output := wantPlan(t, survivor, nil, entity.Erasures{lostDeletion}, "backup restore "+current)
+	if strings.Contains(output, "backup restore "+former) || strings.Contains(output, "/disabled") {
+		t.Errorf("the plan refers to an outdated store: %s", output)
+	}
+
+	backupSays(t, "restore "+former, exitcode.OK, "also backed up to "+current)
+	backupSays(t, "restore "+former+" --data-dir "+filepath.Join(t.TempDir(), "data")+" --dry-run", exitcode.OK, "also backed up to "+current)
+}
+
+func TestRecoverPlan_IgnoresARecoveryThatItsSurvivorHasOutlived(t *testing.T) {
+	t.Parallel()
+	abandoned := storeWithErasures(t, recoveredCluster, 50)
+	saveLater(t, abandoned, "00000001"+"0000000000000007", 100_027, 26)
+	current := storeWithErasures(t, recoveredCluster, 90, lostDeletion)
+	saveLater(t, current, "", 95, 27)
+
+	survivor := survivorWithStores(t, api.BackupRecord{SavedIn: api.SavedStore{At: time.Now(), Store: abandoned}}, true)
+	output := wantPlan(t, survivor, []string{"--store", current}, entity.Erasures{lostDeletion}, "backup restore "+current)
+	if strings.Contains(output, "backup restore "+abandoned) {
+		t.Errorf("the plan advises restoring the abandoned history: %s", output)
+	}
+}

@@ -38,6 +38,16 @@ type Policies struct {
 	Voters map[string]string `json:"voters,omitempty"`
 }
 
+// EnabledStores returns the stores to which p's cluster was backing up.
+func (p Policies) EnabledStores() (stores []string) {
+	for _, policy := range p.Stores {
+		if policy.Enabled && policy.ClusterID == p.ClusterID { // Any other is paused.
+			stores = append(stores, policy.Store)
+		}
+	}
+	return stores
+}
+
 // policiesFile is a file in PoliciesDirectory.
 type policiesFile struct {
 	api.SnapshotFile

@@ -101,7 +101,22 @@ func Locate(ctx context.Context, source string, identity []string) (_ Point, war
 	if ambiguity := r.Ambiguity(); ambiguity != "" {
 		warnings = append(warnings, ambiguity)
 	}
+	warnings = append(warnings, OtherStoreNotes(ctx, store, where)...)
 	return pointOf(r, pinned), append(warnings, erases.Lines()...), nil
+}
+
+// OtherStoreNotes returns a note for each further store to which the cluster in store, which is at where, was backing up.
+func OtherStoreNotes(ctx context.Context, store backup.Store, where string) (notes []string) {
+	own, _ := place.Here("").Parse(where)          // The store has been opened.
+	policies, _ := backup.ReadPolicies(ctx, store) // The copy warns of corrupt policies.
+
+	for _, other := range policies.EnabledStores() {
+		if other != strings.TrimRight(own.String(), "/") {
+			notes = append(notes, "the cluster also backed up to "+other+", which this restore does not read; "+
+				"if that store is more recent, use it instead, or its later user deletions may be lost")
+		}
+	}
+	return notes
 }
 
 // Voters returns backup.Policies.Voters of a store, or nil if they cannot be read, which must not prevent a restore.

@@ -172,6 +172,7 @@ func runBackupRestore(ctx context.Context, o *backupOptions, read bool) (output.
 	if o.ambiguity != "" {
 		out.Warnings = append(out.Warnings, o.ambiguity)
 	}
+	out.Warnings = append(out.Warnings, staging.OtherStoreNotes(ctx, store, place)...)
 	if read && stores.CanRead(ctx, store) {
 		resolved, err := archive.Resolve(ctx, store, t)
 		if err == nil {

@@ -81,11 +81,12 @@ reset", which keeps only the writes that are still in the logs.
 
 The command reads the cluster's backup stores, so that the recovery erases the users whose
 deletions only a store has. It reads the stores that backup commands have reported to the
-members, the context's store, and those that you add with --store. If a store cannot be read
-within 30s (or --timeout), the plan is made without it and says so. If a store has writes that
-the survivor lacks, the plan shows the command that restores them instead. If a store shows
-that the cluster has gone on without the survivor, because a majority is running out of reach or
-has been recovered already, the command fails, unless you pass --override=split_brain.
+members, the context's store, those that you add with --store, and any that these stores name.
+If a store cannot be read within 30s (or --timeout), the plan is made without it and says so.
+If a store has writes that the survivor lacks, the plan shows the command that restores them
+instead. If a store shows that the cluster has gone on without the survivor, because a majority
+is running out of reach or has been recovered already, the command fails, unless you pass
+--override=split_brain.
 
 In a container with no writable directory, use "--out -" to write the plan to standard output
 and its summary to standard error. "--inspection -" reads any number of inspections from

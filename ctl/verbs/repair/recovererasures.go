@@ -129,8 +129,12 @@ func newestWithin(all entity.Erasures, limit int) entity.Erasures {
 func storeLosses(p api.RecoverPlan, reports []storeReport) (lines []string) {
 	for _, r := range reports {
 		if r.Ahead != nil {
-			lines = append(lines, fmt.Sprintf("The backup store %s has writes that %s lacks, up to index %d at %s. To keep them, restore the cluster instead: %s",
-				r.Store, p.Survivor.Name, r.Ahead.Index, timestamp(r.Ahead.Until), r.Ahead.Restore))
+			advice := "To keep them, restore the cluster instead: " + r.Ahead.Restore
+			if r.isOutdated(reports) {
+				advice = "Another store is more recent."
+			}
+			lines = append(lines, fmt.Sprintf("The backup store %s has writes that %s lacks, up to index %d at %s. %s",
+				r.Store, p.Survivor.Name, r.Ahead.Index, timestamp(r.Ahead.Until), advice))
 		}
 
 		unread := "the backup store " + r.Store

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"sync"
@@ -98,6 +99,8 @@ type storeReport struct {
 	Ahead *storeAhead `json:"ahead,omitempty"`
 
 	users      entity.Erasures
+	enabled    []string   // the cluster's stores, according to the policies in this one
+	ownUntil   time.Time  // the end of the survivor's own history in the store
 	isFollowed bool       // the store is still receiving the cluster's log
 	lastWrite  *time.Time // of the cluster's latest log segment; zero if there is none, and nil if that is unknown
 }
@@ -123,11 +126,33 @@ type storeReader struct {
 	watches bool
 }
 
-// readAll reads the stores concurrently, and returns after the timeout at the latest.
-func (r storeReader) readAll(ctx context.Context, places []string) []storeReport {
+// readAll reads the stores at places, and those that their policies name, which may have been enabled while the survivor
+// was down. It returns after the timeout at the latest.
+func (r storeReader) readAll(ctx context.Context, places []string) (reports []storeReport) {
 	ctx, cancel := r.f.Within(ctx, storeTimeout)
 	defer cancel()
 
+	for len(places) > 0 {
+		reports = append(reports, r.readConcurrently(ctx, places)...)
+		places = unreadStores(reports)
+	}
+	return reports
+}
+
+// unreadStores returns the stores that the reports name, but that have no report of their own.
+func unreadStores(reports []storeReport) (places []string) {
+	for _, r := range reports {
+		for _, place := range r.enabled {
+			isRead := slices.ContainsFunc(reports, func(other storeReport) bool { return other.Store == place })
+			if !isRead && !slices.Contains(places, place) {
+				places = append(places, place)
+			}
+		}
+	}
+	return places
+}
+
+func (r storeReader) readConcurrently(ctx context.Context, places []string) []storeReport {
 	reports := make([]storeReport, len(places))
 	var reading sync.WaitGroup
 	for i, place := range places {
@@ -194,6 +219,13 @@ func (r storeReader) read(ctx context.Context, report *storeReport) error {
 		return err
 	}
 	report.Ahead = r.ahead(report.Store, history, catalog.Backups, log)
+	if end, ok := archive.Furthest(history, catalog.Backups, log); ok {
+		report.ownUntil = end.Range.To
+	}
+
+	if policies, err := backup.ReadPolicies(ctx, store); err == nil && policies.ClusterID == r.survivor.ClusterID {
+		report.enabled = policies.EnabledStores()
+	}
 
 	// The watch runs beside the rest, so that it does not use up the time for reading deletions.
 	var watching sync.WaitGroup
@@ -244,7 +276,7 @@ func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []st
 
 	for _, r := range reports {
 		switch {
-		case r.Ahead != nil && r.Ahead.Recovered:
+		case r.Ahead != nil && r.Ahead.Recovered && !r.isOutdated(reports):
 			return &cmderr.RefusedError{
 				Code: checkSplitBrain, Try: []string{r.Ahead.Restore},
 				Detail: fmt.Sprintf("the cluster has already been recovered, and %s lacks the writes since then, which the backup store %s has up to %s. "+
@@ -261,6 +293,14 @@ func refuseSecondCluster(p api.RecoverPlan, reports []storeReport, override []st
 		}
 	}
 	return nil
+}
+
+// isOutdated reports whether the survivor's own history goes on for longer in another store than the writes in r.Ahead do.
+// If those are from a separate recovery, the operators have given that one up.
+func (r storeReport) isOutdated(reports []storeReport) bool {
+	return slices.ContainsFunc(reports, func(other storeReport) bool {
+		return other.Store != r.Store && other.ownUntil.After(r.Ahead.Until)
+	})
 }
 
 // quietStores returns the value of api.RecoverPlan.QuietStores.
@@ -353,6 +393,8 @@ func explainUnread(place string, err error) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return "reading it timed out; pass a longer --timeout, or " + remedy
+	case errors.Is(err, fs.ErrPermission):
+		return err.Error() + "; make the plan with sudo on a member's host"
 	case errors.Is(err, errOtherCluster):
 		return err.Error() + "; pass this cluster's store with --store"
 	case needsIdentity: // The error names the flag.
