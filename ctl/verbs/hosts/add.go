@@ -210,6 +210,12 @@ func (o *addOptions) updateHosts(ctx context.Context, d *setup.Dir, hosts *ssh.R
 	}
 	defer func() { _ = lock.Close() }() // The file has no content.
 
+	// The contexts follow the changes to the member list, and starting the member may already have changed it.
+	d, err = setup.Open(d.Path)
+	if err != nil {
+		return nil, err
+	}
+
 	options := o.f.Hosts().JobOptions(hosts, false)
 	options.Added = o.Member.Name
 	j, err := t.open(ctx, d, options)

@@ -101,6 +101,19 @@ func TestJobs_SkipARemovedMemberWhenNoneResponds(t *testing.T) {
 	l.expectKeys("later operator shop", "c")
 }
 
+func TestMembersAdd_PutsARejoinedMemberBackInTheContext(t *testing.T) {
+	l := newLab(t, "")
+
+	// The directory learns of the removal only from this command, as it does after a recovery.
+	l.write("roster", "a\nb\n")
+	l.write("removed", "c\n")
+	l.want(0, "voter", "ann", "members add c --rejoin --yes")
+
+	if stored := l.read("ann", ".config", "tidalctl", "config.yaml"); !strings.Contains(stored, "//c:") {
+		t.Errorf("the context lacks c:\n%s", stored)
+	}
+}
+
 func TestRemoval_KeepsTheManualCommandsWorking(t *testing.T) {
 	l := newLab(t, "")
 	l.write("roster", "a\n")
