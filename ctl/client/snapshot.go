@@ -70,6 +70,7 @@ func (c *Client) snapshot(ctx context.Context, partial bool) (*SnapshotReader, e
 	if err != nil {
 		return nil, err
 	}
+	places = onSameSide(s, places)
 	slices.SortStableFunc(places, func(a, b Place) int { return snapshotRank(s, a) - snapshotRank(s, b) })
 	if len(s.Shards) > 0 {
 		return c.snapshotInParts(ctx, places, s.Shards, partial)

@@ -17,12 +17,8 @@ func mayHaveSplitHistory(s api.Status) bool {
 	})
 }
 
-// addSplitHistory makes s critical if other is the status of a working cluster whose leader s has removed.
-func addSplitHistory(s *api.Status, other api.Status) {
-	if !hasMajority(*s) || !hasMajority(other) || s.Health.Has(api.ReasonSplitHistory) {
-		return
-	}
-
+// hasGivenUp reports whether s and other describe two working clusters, and s has removed the leader of other.
+func hasGivenUp(s, other api.Status) bool {
 	isLeader := func(t api.Tombstone) bool {
 		return slices.ContainsFunc(other.Regions, func(r api.Region) bool { return r.ID == t.ID && r.IsLeader })
 	}
@@ -31,11 +27,44 @@ func addSplitHistory(s *api.Status, other api.Status) {
 	}
 
 	// If the sides overlap, other is merely from just before its leader was removed.
-	if !slices.ContainsFunc(s.Tombstones, isLeader) || slices.ContainsFunc(other.Regions, isOnBothSides) {
+	isSeparate := slices.ContainsFunc(s.Tombstones, isLeader) && !slices.ContainsFunc(other.Regions, isOnBothSides)
+	return isSeparate && hasMajority(s) && hasMajority(other)
+}
+
+// addSplitHistory makes s critical if other is the status of the other side of a split brain.
+func addSplitHistory(s *api.Status, other api.Status) {
+	var detail string
+	switch {
+	case s.Health.Has(api.ReasonSplitHistory):
+		return
+	case hasGivenUp(*s, other):
+		detail = "a recovery gave it up, but it leads a second cluster that accepts writes"
+	case hasGivenUp(other, *s):
+		detail = "it leads a second cluster that accepts writes, whose recovery gave these members up"
+	default:
 		return
 	}
 
-	reason := api.Reason{Code: api.ReasonSplitHistory, Member: *other.Leader, Detail: "a recovery gave it up, but it leads a second cluster that accepts writes"}
 	s.Health.Level = api.HealthCritical
-	s.Health.Reasons = slices.Insert(s.Health.Reasons, 0, reason)
+	s.Health.Reasons = slices.Insert(s.Health.Reasons, 0, api.Reason{Code: api.ReasonSplitHistory, Member: *other.Leader, Detail: detail})
+}
+
+// withoutUnnamedSide returns all without the opinions from the other side of a split brain than the first one, unless an
+// endpoint names that side too.
+func (c *Client) withoutUnnamedSide(all []opinion) []opinion {
+	return slices.DeleteFunc(slices.Clone(all), func(o opinion) bool {
+		isNamed := o.endpoint < len(c.endpoints)
+		return !isNamed && hasGivenUp(o.Status, all[0].Status)
+	})
+}
+
+// onSameSide returns the places that certainly have the history of s. That is all of them, unless there is a split brain.
+func onSameSide(s api.Status, places []Place) []Place {
+	if !s.Health.Has(api.ReasonSplitHistory) {
+		return places
+	}
+
+	return slices.DeleteFunc(places, func(p Place) bool {
+		return !slices.ContainsFunc(s.Regions, func(r api.Region) bool { return r.Name == p.Member && r.Reachable })
+	})
 }

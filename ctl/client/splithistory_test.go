@@ -57,3 +57,25 @@ func TestStatus_ReportsASecondClusterOfGivenUpMembers(t *testing.T) {
 		})
 	}
 }
+
+// Operators name one side of a split brain to look at it, and to save its writes before they stop it.
+func TestStatus_StaysWithTheSideThatTheEndpointsName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		members := statuses{"a": recoveredOn("a"), "c": seenBy("c", "b", 3, "b", "c")}
+		givenUp, err := New(Options{Endpoints: []string{"http://c"}, Transport: members})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		s, _, err := givenUp.Status(t.Context())
+		if err != nil || s.Observer != "c" || !s.Health.Has(api.ReasonSplitHistory) {
+			t.Fatalf("the observer is %q and the health %+v (%v), want c and a split history", s.Observer, s.Health, err)
+		}
+
+		sources := onSameSide(s, []Place{{Member: "a"}, {Member: "b"}, {Member: "c"}})
+		if len(sources) != 2 || sources[0].Member != "b" || sources[1].Member != "c" {
+			t.Errorf("a backup may come from %+v, want b and c", sources)
+		}
+	})
+}

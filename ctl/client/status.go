@@ -63,7 +63,7 @@ func (c *Client) bestStatus(ctx context.Context) (api.Status, Source, error) {
 	all := c.opinions(ctx, opinion{s, source, asked})
 	best := all[0]
 	if !complete(s) {
-		best = decide(all)
+		best = decide(c.withoutUnnamedSide(all))
 	}
 	if best.endpoint < len(c.endpoints) {
 		c.prefer(best.endpoint)
