@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidaldb/tidal/ctl/base/output"
 	"github.com/tidaldb/tidal/ctl/base/words"
+	"github.com/tidaldb/tidal/ctl/data/staging"
 	"github.com/tidaldb/tidal/ctl/doctor"
 	"github.com/tidaldb/tidal/ctl/hosts/bundle"
 	"github.com/tidaldb/tidal/ctl/hosts/credential"
@@ -126,17 +127,25 @@ func restoreLossCheck(r *restoration.Restore) api.Check {
 			running = report.Status
 		}
 	}
-	switch running.ClusterID {
-	case "":
-	case point.ClusterID:
-		lost += fmt.Sprintf("; the running members have reached index %d, and accept writes until they are stopped", running.Index)
-	default:
-		lost += fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
-	}
+	lost += runningLoss(point, running)
 	for _, m := range r.Members {
 		lost += queuedLoss(m.Name, r.Report(m).Status)
 	}
 	return restoreWarning("loss", lost)
+}
+
+// runningLoss describes what the running member that is furthest ahead has beyond point.
+func runningLoss(point staging.Point, running restoration.Status) string {
+	switch {
+	case running.ClusterID == "":
+		return ""
+	case running.ClusterID != point.ClusterID:
+		return fmt.Sprintf(", and so will every write to the running cluster %.8s, because the backup is from cluster %.8s", running.ClusterID, point.ClusterID)
+	case running.Index < point.Index:
+		return fmt.Sprintf("; the running members are only at index %d, and if that is because the backup is from a recovery that gave them up, "+
+			"all of their writes since that recovery will be lost too", running.Index)
+	}
+	return fmt.Sprintf("; the running members have reached index %d, and accept writes until they are stopped", running.Index)
 }
 
 // queuedLoss describes the queued writes of a member, if it has any. They may be older than the restored point.
