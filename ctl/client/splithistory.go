@@ -49,8 +49,8 @@ func addSplitHistory(s *api.Status, other api.Status) {
 	s.Health.Reasons = slices.Insert(s.Health.Reasons, 0, api.Reason{Code: api.ReasonSplitHistory, Member: *other.Leader, Detail: detail})
 }
 
-// withoutUnnamedSide returns all without the opinions from the other side of a split brain than the first one, unless an
-// endpoint names that side too.
+// withoutUnnamedSide drops the opinions of a recovered cluster that has given up the first observer's side, unless they come
+// from one of c's endpoints.
 func (c *Client) withoutUnnamedSide(all []opinion) []opinion {
 	return slices.DeleteFunc(slices.Clone(all), func(o opinion) bool {
 		isNamed := o.endpoint < len(c.endpoints)

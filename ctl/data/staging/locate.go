@@ -105,7 +105,7 @@ func Locate(ctx context.Context, source string, identity []string) (_ Point, war
 	return pointOf(r, pinned), append(warnings, erases.Lines()...), nil
 }
 
-// OtherStoreNotes returns a note for each further store to which the cluster in store, which is at where, was backing up.
+// OtherStoreNotes returns a note for each of the cluster's other backup stores. where is the location of store.
 func OtherStoreNotes(ctx context.Context, store backup.Store, where string) (notes []string) {
 	own, _ := place.Here("").Parse(where)          // The store has been opened.
 	policies, _ := backup.ReadPolicies(ctx, store) // The copy warns of corrupt policies.
