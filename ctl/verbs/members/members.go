@@ -115,9 +115,15 @@ func readCluster(ctx context.Context, c *client.Client) (membersAnswer, *api.Sta
 	if unsupported != nil {
 		return membersAnswer{}, nil, unsupported
 	}
+
+	// The client has turned to a better-informed member, so the first one's roster may be outdated.
+	if err == nil && status != nil && status.Observer != source.Member {
+		m, source, err = c.Members(ctx)
+	}
 	if err != nil {
 		return membersAnswer{}, nil, err
 	}
+
 	a := membersAnswer{Members: m, Observer: source.Member}
 	if status != nil {
 		a.Health, a.Quorum, a.Settling = &status.Health, &status.Quorum, status.Settling
