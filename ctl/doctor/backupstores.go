@@ -118,6 +118,7 @@ type storeAgents struct {
 	known    bool // the leader has responded
 	running  []string
 	holder   string
+	standby  string   // an agent that sees the store's backups and could serve it
 	owner    string   // another cluster that the store belongs to, if an agent has found one
 	isAhead  bool     // an agent has found writes in the store that the cluster has lost
 	failures []string // one for each distinct error, with the agents that report it
@@ -150,6 +151,9 @@ func agentsOf(s api.Status, store api.BackupStore) storeAgents {
 		a.owner = cmp.Or(a.owner, offer.Owner)
 		a.isAhead = a.isAhead || offer.Ahead
 		if offer.Failure == "" {
+			if !offer.Empty {
+				a.standby = agent.Agent
+			}
 			continue
 		}
 
@@ -218,6 +222,9 @@ func diagnose(s api.Status, store api.BackupStore, agents storeAgents) BackupSto
 		return BackupStore{State: StoreFailing, Detail: detail, cure: cure{"To take it back or use another store:", "tidalctl explain backups_stopped"}}
 	case isUnserved && len(agents.running) == 0:
 		return BackupStore{State: StoreNoAgent, Detail: noAgent, cure: startAgent(s, p.Host)}
+	case isUnserved && hostIsAbsent && agents.standby != "":
+		detail := joinDetails("the agent on "+agents.standby+" is about to take over", late)
+		return BackupStore{State: StoreOverdue, Detail: detail, cure: cure{"To see whether it has:", "tidalctl status"}}
 	case isUnserved && hostIsAbsent:
 		detail := "the directory is on " + p.Host + ", whose agent is not running"
 		if last := store.Progress; last.Failure != "" { // Starting the agent may not be enough.

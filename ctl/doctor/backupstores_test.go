@@ -134,6 +134,14 @@ func TestBackupsStopped_ComparesWithThePolicy(t *testing.T) {
 			b.lose(time.Hour)
 			b.policy.Host = "former"
 		}, doctor.StoreHostGone, doctor.Ticket, "is on former", "sudo " + enable},
+		{"a shared directory whose host is gone", func(b *backedUp) {
+			b.lose(time.Hour)
+			b.offer("c", api.StoreOffer{})
+		}, doctor.StoreOverdue, doctor.Ticket, "the agent on c is about to take over", "tidalctl status"},
+		{"a directory that is empty on the remaining host", func(b *backedUp) {
+			b.lose(time.Hour)
+			b.offer("c", api.StoreOffer{Empty: true})
+		}, doctor.StoreHostGone, doctor.Ticket, "is on b", start},
 		{"just restored", func(b *backedUp) { b.inherit(time.Hour) }, doctor.StorePaused, doctor.Warning, "--override=other_cluster", explain},
 		{"restored in place a moment ago", func(b *backedUp) {
 			b.inherit(5 * time.Second)
