@@ -101,7 +101,7 @@ var pagingSymptoms = []Symptom{
 		Steps: []string{
 			"choose the cluster to keep, and send all clients to it; to look at one of them: tidalctl --endpoint URL status",
 			"before you repair the network, which stops the members that were given up, save the other cluster's writes in a new store: tidalctl --endpoint URL backup save STORE",
-			"stop all of the other cluster's members, move their data directories aside, and start them with --seed and --rejoin",
+			"stop all of the other cluster's members, move their data directories aside, and add them to the cluster that you keep: tidalctl members add HOST --rejoin, or by hand with tidald serve --seed URL --rejoin",
 			"repeat the writes and user deletions that only the other cluster received",
 			"if the other cluster has written to the backup store, use a new one: tidalctl backup enable NEW_STORE",
 		},

@@ -342,8 +342,8 @@ func TestRecoverPlan_ReadsAStoreThatWasEnabledWithoutTheSurvivor(t *testing.T) {
 		t.Errorf("the plan refers to an outdated store: %s", output)
 	}
 
-	backupSays(t, "restore "+former, exitcode.OK, "also backed up to "+current)
-	backupSays(t, "restore "+former+" --data-dir "+filepath.Join(t.TempDir(), "data")+" --dry-run", exitcode.OK, "also backed up to "+current)
+	backupSays(t, "restore "+former, exitcode.OK, "backed up to "+current)
+	backupSays(t, "restore "+former+" --data-dir "+filepath.Join(t.TempDir(), "data")+" --dry-run", exitcode.OK, "backed up to "+current)
 }
 
 func TestRecoverPlan_IgnoresARecoveryThatItsSurvivorHasOutlived(t *testing.T) {

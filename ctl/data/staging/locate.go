@@ -105,15 +105,16 @@ func Locate(ctx context.Context, source string, identity []string) (_ Point, war
 	return pointOf(r, pinned), append(warnings, erases.Lines()...), nil
 }
 
-// OtherStoreNotes returns a note for each of the cluster's other backup stores. where is the location of store.
+// OtherStoreNotes returns a note for each of the cluster's backup stores that is not at where, the location of store. It
+// may still be the same store, under another mount point.
 func OtherStoreNotes(ctx context.Context, store backup.Store, where string) (notes []string) {
 	own, _ := place.Here("").Parse(where)          // The store has been opened.
 	policies, _ := backup.ReadPolicies(ctx, store) // The copy warns of corrupt policies.
 
 	for _, other := range policies.EnabledStores() {
 		if other != strings.TrimRight(own.String(), "/") {
-			notes = append(notes, "the cluster also backed up to "+other+", which this restore does not read; "+
-				"if that store is more recent, use it instead, or its later user deletions may be lost")
+			notes = append(notes, "the cluster backed up to "+other+"; if that is a different and more recent store, "+
+				"restore from it instead, or its later user deletions may be lost")
 		}
 	}
 	return notes

@@ -374,7 +374,7 @@ func recoveries() []Remedy {
 		},
 		{
 			Code: "given_up", Kind: Outside, Runbook: recoverMajority, Symptom: "After a recovery, fewer than three voters are left.",
-			Action: "Keep the old data, and start {members} empty with --seed and --rejoin", Lead: "Then:", Command: "tidalctl wait --for=member={member}:voter",
+			Action: "Keep the old data, and add {members} again, empty and with --rejoin", Lead: "Then:", Command: "tidalctl wait --for=member={member}:voter",
 			How: "tidald serve --seed {value} --rejoin", Example: "URL",
 			find: givenUp,
 		},
