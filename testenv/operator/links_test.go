@@ -48,6 +48,11 @@ func reportedLinks() map[string]LinkIncident {
 		"RemovalOfTheLeaderBetweenNarrowFollowers": {
 			Incident: three, Links: []LinkFault{{1, 2, Narrow}, {2, 1, Narrow}}, Sick: -1, Command: "members remove {} --confirm={}",
 		},
+		"ReseedOfAMemberThatWaitsForAPeer": {
+			Incident: Incident{Voters: 5, Secure: true, World: Apart(5, 20*time.Millisecond)}, Sick: -1, Steady: true,
+			Links:   []LinkFault{{2, 3, Narrow}, {3, 2, Narrow}, {2, 0, Slow}, {0, 2, Slow}},
+			Command: "reseed {} --confirm={} --stall-timeout 30s", Target: 3,
+		},
 		"SlowLeaderBetweenRegions": betweenRegions,
 		"QuietAtTheGreatestDistance": {
 			Incident: Incident{Voters: 3, World: Apart(3, greatestRoundTrip)}, Sick: -1, Steady: true, Command: "promote {} --yes", Target: 1,

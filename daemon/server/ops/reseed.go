@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tidaldb/tidal/daemon/api"
@@ -54,9 +55,13 @@ func (o Repair) reseed(ctx context.Context, req api.ReseedRequest, from ident.Me
 	if !ok {
 		return outcome{}, member.ErrNotInitialized
 	}
-	out.Checks = o.reseedChecks(ctx, before, req.From)
 
+	// Both wait for a peer behind a bad link. One after the other, they would outlast a dry run's timeout.
+	var checking sync.WaitGroup
+	checking.Go(func() { out.Checks = o.reseedChecks(ctx, before, req.From) })
 	result := forecast.Of(o.picture(ctx), forecast.Reseed(o.name))
+	checking.Wait()
+
 	if len(result.Now.Writers) > 0 { // Otherwise this member may be cut off, and would describe only its own side.
 		out.Forecast = &result.Forecast
 	}
