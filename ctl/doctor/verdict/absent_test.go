@@ -58,7 +58,7 @@ func TestNext_DoesNotReconnectAMemberThatMayHaveBeenRecovered(t *testing.T) {
 	scenes.Row(&s, "c").LastSeen = new(s.At.Add(-70 * time.Second))
 	scenes.Row(&s, "a").Upkeep = &api.Upkeep{BackupAgents: []api.BackupOffer{{Agent: "a", Stores: []api.StoreOffer{{Ahead: true}}}}}
 
-	if next := verdict.OfStatus(s).Next; next.Command != "tidalctl explain split_history" || !strings.Contains(next.Text, "c may have been recovered") {
+	if next := verdict.OfStatus(s).Next; next.Command != "tidalctl explain split_history" || !strings.Contains(next.Text, "c may have diverged; back up to a new store") {
 		t.Errorf("the advice is %q, %s", next.Text, next.Command)
 	}
 }

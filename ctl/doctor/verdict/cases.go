@@ -67,7 +67,7 @@ func splitHistory(s *situation) *found {
 	}
 	f := when(slices.ContainsFunc(s.BackupAgents(), isAhead), among(s.voters(silent)))
 	if f != nil {
-		f.action = "{member} may have been recovered separately, so back up before you reconnect it"
+		f.action = "{member} may have diverged; back up to a new store before you reconnect it"
 	}
 	return f
 }

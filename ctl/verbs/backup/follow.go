@@ -235,7 +235,7 @@ func (c *followedCluster) End(ctx context.Context) (api.Snapshot, error) {
 }
 
 func (c *followedCluster) Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
-	s, file, err := c.log.Read(ctx, after, maxBytes)
+	s, file, err := clusterLog{c.log}.Log(ctx, after, maxBytes)
 	return s, file, c.translate(err)
 }
 
@@ -251,7 +251,7 @@ func (c *followedCluster) Erasures(ctx context.Context, since ident.Stamp) (api.
 	return found, err
 }
 
-// Save saves a full backup. It never marks an error as fatal, and leaves that to the log requests, which try
+// Save saves a full backup. Only a fork is a fatal error. It leaves all others to the log requests, which try
 // every member.
 func (c *followedCluster) Save(ctx context.Context) (backup.Backup, error) {
 	saved, err := c.saveWith(ctx, c.log.Client(), c.o.acceptor(ctx, c.store))
@@ -290,7 +290,7 @@ func (c *followedCluster) saveSnapshot(ctx context.Context, members *client.Clie
 	c.log.Prefer(s.Snapshot)
 
 	c.saver.To = c.store
-	if err := claim(ctx, c.store, s.Snapshot, &c.saver, accept); err != nil {
+	if err := claim(ctx, members, c.store, s.Snapshot, &c.saver, accept); err != nil {
 		return backup.Backup{}, err
 	}
 	saved, err := c.saver.Save(ctx, s.Snapshot, s, time.Now())
@@ -313,8 +313,6 @@ func (c *followedCluster) translate(err error) error {
 		c.responded = true
 	case unreachable && !c.responded && !client.Retryable(err):
 		return &follow.FatalError{Err: err}
-	case errors.Is(err, client.ErrLogGone):
-		return follow.ErrGap
 	case client.HasCode(err, api.CodeUnauthorized, api.CodeNotAllowed):
 		return &follow.FatalError{Err: err}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/tidaldb/tidal/ctl/base/words"
 	"github.com/tidaldb/tidal/ctl/client"
 	"github.com/tidaldb/tidal/ctl/data/backupagent"
+	"github.com/tidaldb/tidal/ctl/data/load"
 	"github.com/tidaldb/tidal/daemon/api"
 	"github.com/tidaldb/tidal/daemon/backup"
 	"github.com/tidaldb/tidal/daemon/backup/archive/follow"
@@ -20,7 +21,7 @@ import (
 
 // claim checks that the snapshot's cluster may save to store, and prepares saver to make its backup the newest.
 // accept is as in follow.Options.
-func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backup.Saver, accept func(string, []backup.Backup) error) error {
+func claim(ctx context.Context, members *client.Client, store backup.Store, s api.Snapshot, saver *backup.Saver, accept func(string, []backup.Backup) error) error {
 	c, err := backup.Scan(ctx, store)
 	if err != nil {
 		return nil // The next step reports an unreadable store.
@@ -30,8 +31,38 @@ func claim(ctx context.Context, store backup.Store, s api.Snapshot, saver *backu
 		return err
 	}
 
+	if err := accept(s.ClusterID, c.All()); err != nil {
+		return err
+	}
+
 	saver.Supersedes = c.Takeover(s)
-	return accept(s.ClusterID, c.All())
+
+	sharesLog := func(b backup.Backup) bool { return b.History == s.History && !b.Until.IsZero() }
+	if !slices.ContainsFunc(c.Backups, sharesLog) {
+		return nil
+	}
+
+	err = checkFork(ctx, members, store)
+	follow.RememberFork(ctx, store, err)
+	return err
+}
+
+// checkFork runs follow.CheckFork, and retries it through an election.
+func checkFork(ctx context.Context, members *client.Client, store backup.Store) error {
+	log := clusterLog{members.LogReader()}
+	retry := client.Retrier{Patience: load.DefaultPatience}
+	return retry.Do(ctx, func(ctx context.Context) error { return follow.CheckFork(ctx, log, store) })
+}
+
+// clusterLog implements follow.LogSource.
+type clusterLog struct{ *client.LogReader }
+
+func (l clusterLog) Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error) {
+	s, file, err := l.Read(ctx, after, maxBytes)
+	if errors.Is(err, client.ErrLogGone) {
+		err = follow.ErrGap
+	}
+	return s, file, err
 }
 
 // confirmStopped returns a *cmderr.RefusedError if the cluster owner is still writing to store, which place names. No

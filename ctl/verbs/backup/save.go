@@ -91,7 +91,7 @@ func runBackupSave(ctx context.Context, o *backupOptions) (output.Document, erro
 		if err := o.confirmPlaintext(ctx, c, store); err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
-		if err := claim(ctx, store, s.Snapshot, saver, o.acceptor(ctx, store)); err != nil {
+		if err := claim(ctx, c, store, s.Snapshot, saver, o.acceptor(ctx, store)); err != nil {
 			return output.Document{}, unsaved(notSaved, err, saver)
 		}
 		done = 0
@@ -287,6 +287,9 @@ func (o *backupOptions) previewWrite(ctx context.Context, args []string, access 
 		return nil, err
 	}
 	if err := o.sameCluster(ctx, store, s.ClusterID); err != nil {
+		return nil, err
+	}
+	if err := checkFork(ctx, c, store); err != nil {
 		return nil, err
 	}
 	checks := []api.Check{leader, kit.Passed("store", "%s can be read, and has %s", o.Store, words.Plural(len(has), "file"))}

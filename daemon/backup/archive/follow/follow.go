@@ -51,14 +51,19 @@ func (e *FatalError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// Cluster is the source of a continuous backup. Save is called concurrently with the other methods. Any
-// method may return a *FatalError.
-type Cluster interface {
+// LogSource reads a cluster's log.
+type LogSource interface {
 	// End returns the end of the log, as a snapshot without entries.
 	End(ctx context.Context) (api.Snapshot, error)
 	// Log returns the description and contents of the log after the given index, stopping at the entry that
 	// reaches maxBytes. It returns ErrGap if those entries are no longer available.
 	Log(ctx context.Context, after uint64, maxBytes int64) (api.Snapshot, []byte, error)
+}
+
+// Cluster is the source of a continuous backup. Save is called concurrently with the other methods. Any
+// method may return a *FatalError.
+type Cluster interface {
+	LogSource
 	// Erasures returns the tombstones of the users who were deleted at or after since. It returns errors.ErrUnsupported
 	// during an upgrade from a release that cannot list them.
 	Erasures(ctx context.Context, since ident.Stamp) (api.Erasures, error)
@@ -106,7 +111,7 @@ type follower struct {
 	manifests   map[string]bool // the names in the store's backups directory at the last look
 	ownerLooked time.Time       // when that was
 
-	// comparedTerm is the term in which checkFork has last passed, or nil if it has to be repeated.
+	// comparedTerm is the term in which checkEntries has last passed, or nil if it has to be repeated.
 	comparedTerm *uint64
 
 	unremoved time.Time // when removing a segment last failed
@@ -129,6 +134,7 @@ func Run(ctx context.Context, o Options) error {
 			err = f.tendFull(ctx)
 		}
 		if f.isFatal(err) {
+			RememberFork(ctx, f.Store, err)
 			return &FatalError{err}
 		}
 		f.report(err)
@@ -240,7 +246,7 @@ func (f *follower) round(ctx context.Context) (time.Duration, error) {
 
 	// This follows the read, so that it also covers a fork just before it.
 	if f.comparedTerm == nil || *f.comparedTerm != s.Term {
-		if err := f.checkFork(ctx); err != nil {
+		if err := (comparison{f.Cluster, f.Store, &f.view}).checkEntries(ctx); err != nil {
 			return 0, err
 		}
 		f.comparedTerm = new(s.Term)
@@ -325,20 +331,17 @@ func (f *follower) relist(ctx context.Context) error {
 		v = view{history: end.History, start: end.Index, isSuperseded: isOwned && owner.History != end.History}
 	}
 	v.shardsBegan = end.ShardsBegan
-	v.segments = slices.DeleteFunc(segments, func(s archive.Segment) bool { return s.History != end.History })
-	v.base, err = usable(ctx, f.Store, c.Backups, end.History)
-	if err != nil {
+	if err := v.load(ctx, f.Store, c, segments); err != nil {
 		return err
 	}
 	v.erasures, err = v.erasures.reload(ctx, f.Store, end.History)
 	if err != nil {
 		return err
 	}
-	v.backups = indexes(c.Backups, end.History)
-	p, based := v.chain()
-	if p.Range.LastIndex > end.Index {
-		return &FatalError{fmt.Errorf("the store's log ends at index %d, and the cluster's at %d: %w", p.Range.LastIndex, end.Index, errRolledBack)}
+	if err := (comparison{f.Cluster, f.Store, &v}).checkEnd(ctx, end.Index); err != nil {
+		return err
 	}
+	p, based := v.chain()
 	if v.history != f.view.history {
 		if f.view.history != "" {
 			f.Log("the cluster was recovered or replaced, so its log does not continue the one in the store")

@@ -91,6 +91,65 @@ func TestRun_NeverContinuesTheStoreWithAForkedLog(t *testing.T) {
 	}
 }
 
+func TestRun_RemembersAForkAfterTheMembersHaveDiscardedTheEntries(t *testing.T) {
+	for name, isBehind := range map[string]bool{"found by its entries": false, "found by its end": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(1)
+				w.write(10)
+				stop := w.follow(0)
+				w.writeFor(time.Minute)
+				_ = stop(false)
+				before := w.lastArchived(t)
+
+				w.fork(3)
+				if isBehind {
+					w.locked(func() { w.logs[w.history] = w.logs[w.history][:before-1] })
+				}
+
+				for _, when := range []string{"before", "after"} {
+					stop = w.follow(0)
+					<-time.After(time.Minute)
+					if err := stop(false); !errors.Is(err, ErrStoreAhead) {
+						t.Errorf("%s the compaction, Run = %v", when, err)
+					}
+
+					w.write(10)
+					w.locked(func() { w.compacted = w.last() })
+				}
+				if after := w.lastArchived(t); after != before {
+					t.Errorf("the store's log has grown from index %d to %d", before, after)
+				}
+			})
+		})
+	}
+}
+
+func TestRun_ContinuesOnceTheMembersHaveTheStoresLogAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(1)
+		w.write(10)
+		stop := w.follow(0)
+		w.writeFor(time.Minute)
+		_ = stop(false)
+
+		original := w.logs[w.history]
+		w.fork(3)
+		stop = w.follow(0)
+		<-time.After(time.Minute)
+		if err := stop(false); !errors.Is(err, ErrStoreAhead) {
+			t.Fatalf("Run = %v", err)
+		}
+
+		w.locked(func() { w.logs[w.history] = original })
+		stop = w.follow(0)
+		w.writeFor(time.Minute)
+		if err := stop(false); err != nil || w.lastArchived(t) != w.last() {
+			t.Errorf("Run = %v, with the log up to index %d of %d", err, w.lastArchived(t), w.last())
+		}
+	})
+}
+
 func TestRun_DoesNotTakeATruncatedSegmentForAFork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(1)

@@ -41,6 +41,24 @@ type view struct {
 	isSuperseded bool
 }
 
+// load takes the backups and segments of v's history from the listings of a store.
+func (v *view) load(ctx context.Context, store backup.Store, c backup.Catalog, segments []archive.Segment) (err error) {
+	v.segments = slices.DeleteFunc(segments, func(s archive.Segment) bool { return s.History != v.history })
+	v.backups = indexes(c.Backups, v.history)
+	v.base, err = usable(ctx, store, c.Backups, v.history)
+	return err
+}
+
+// newestSegment returns the segment with the last entry, or the zero value if no segment has entries.
+func (v *view) newestSegment() (newest archive.Segment) {
+	for _, s := range v.segments {
+		if s.After < s.Last && s.Last >= newest.Last {
+			newest = s
+		}
+	}
+	return newest
+}
+
 // chain returns the segments that follow the base backup. If there is no base, or a gap follows it, it
 // returns the segments that follow v.start and false.
 func (v *view) chain() (p archive.Plan, based bool) {
