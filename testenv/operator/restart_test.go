@@ -49,7 +49,7 @@ func TestStatus_MentionsTheQueueOfARemovedMemberBesideItsAdvice(t *testing.T) {
 		pass(time.Minute)
 
 		c.want(exitcode.OK, "members remove {2} --confirm={2} --override last_copy")
-		c.want(exitcode.OK, "status", "start {2} empty", "queued ack=local writes")
+		c.want(exitcode.OK, "status", "add {2} again", "queued ack=local writes")
 	})
 }
 

@@ -144,7 +144,8 @@ func tombstoneText(t api.Tombstone, s api.Status) string {
 
 	switch {
 	case responds && !hasSuccessor && !t.Notified:
-		return "the cluster cannot reach it, but this machine can; if it still has its old data, stop it, because any writes that it accepts will be lost"
+		return "the cluster cannot reach it, but this machine can; if it still has its old data, rescue any queued ack=local writes and stop it, " +
+			"because any other writes that it accepts will be lost"
 	case t.Expired:
 		return "expired, because it never connected"
 	case hasSuccessor && !t.Notified:
