@@ -93,7 +93,7 @@ func faults() []fault {
 			if c.othersHaveData(m) {
 				c.kill(m)
 				c.site.Wipe(m.name)
-				m.wiped, m.filled = true, false
+				m.wiped, m.filled, m.spent = true, false, false
 				if !c.mayBeCalled(m) { // Then only the setting that doctor recommends prevents a second cluster.
 					m.clusterID = c.id
 				}
