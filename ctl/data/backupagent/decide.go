@@ -44,7 +44,7 @@ func IsOverridden(store api.BackupStore) bool {
 func MayServe(store api.BackupStore, f Findings) error {
 	p := store.Policy
 	if IsElsewhere(p, f) {
-		return errors.New("the directory is on " + p.Host + ", and this host does not share it")
+		return errors.New("the directory was set up on " + p.Host + ", and this host does not see it")
 	}
 
 	former := f.Owner

@@ -263,7 +263,8 @@ func (o *startOptions) files(ctx context.Context, args []string) (*launch, error
 
 	manifest, err := bundle.Installed(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; pass the file that tidalctl init wrote for this host", "tidalctl start BUNDLE")
+		return nil, kit.BadArgument("no bundle was unpacked into "+dir+"; pass the file that tidalctl init wrote for this host, "+
+			"or set up a replaced host with tidalctl members add", "tidalctl start BUNDLE")
 	}
 	if err == nil {
 		err = manifest.TakeRemovals(removals)
