@@ -271,6 +271,14 @@ func (c Change[T]) begin(ctx, deadline context.Context, members Cluster) (api.Op
 func (c Change[T]) ask(ctx, deadline context.Context, members Cluster) (T, client.Source, error) {
 	remark := func(ctx context.Context) string { return c.remark(ctx, members) }
 	done, source, err := c.Do(waits.WithRemark(deadline, remark))
+
+	// A dry run is safe to repeat, and a new connection may fare better.
+	_, isLost := errors.AsType[*client.LostError](err)
+	lacksResponse := isLost || client.HasCode(err, api.CodeOutcomeUnknown)
+	if c.Dry && lacksResponse && deadline.Err() == nil {
+		done, source, err = c.Do(waits.WithRemark(deadline, remark))
+	}
+
 	lost, ok := errors.AsType[*client.LostError](err)
 	switch {
 	case !ok:

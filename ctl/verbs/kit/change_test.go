@@ -50,6 +50,14 @@ func TestChange_ALostAnswer(t *testing.T) {
 	seen := func(is bool) func(context.Context) (string, client.Source, bool) {
 		return func(context.Context) (string, client.Source, bool) { return "seen", client.Source{}, is }
 	}
+	failsOnce := func(failure error) func(context.Context) (string, client.Source, error) {
+		return func(context.Context) (_ string, _ client.Source, err error) {
+			err, failure = failure, nil
+			return "repeated", client.Source{}, err
+		}
+	}
+	lostOnce := failsOnce(&client.LostError{Err: errors.New("EOF")})
+	forwardingLostOnce := failsOnce(&client.ProblemError{Problem: api.NewProblem(api.CodeOutcomeUnknown, "no response")})
 	done := &api.Operation{Op: "o", State: api.OperationDone, Result: result}
 	for _, tc := range []struct {
 		name    string
@@ -69,6 +77,8 @@ func TestChange_ALostAnswer(t *testing.T) {
 		{"of faults, and interrupted", Change[string]{Do: lost, Unknown: FaultsRemain("o", time.Minute)}, remembering{done}, true, "looking up operation o failed", "", exitcode.FaultsRemain},
 		{"interrupted", Change[string]{Do: lost}, remembering{done}, true, "it is not known", "operation o continues; to see it: tidalctl ops show o", exitcode.Failed},
 		{"a dry run", Change[string]{Do: lost, Dry: true}, remembering{done}, false, "a dry run changes nothing", "", exitcode.Failed},
+		{"a dry run that is lost once", Change[string]{Do: lostOnce, Dry: true}, remembering{}, false, "repeated", "", 0},
+		{"a dry run that is lost once between members", Change[string]{Do: forwardingLostOnce, Dry: true}, remembering{}, false, "repeated", "", 0},
 		{"a dry run of which a member does not know how far it came", Change[string]{Dry: true, Do: func(context.Context) (string, client.Source, error) {
 			return "", client.Source{}, &client.ProblemError{Problem: api.NewProblem(api.CodeOutcomeUnknown, "no answer of it")}
 		}}, remembering{}, false, "no answer of it", "", exitcode.Unknown},
