@@ -419,6 +419,7 @@ func TestCorruptLog_AndADeadVoterLeadToARecoveryAfterAMinute(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		dead, corrupt := c.machines[0], c.machines[1]
 		c.writeItems(dead, "desk", 3)
+		pass(100 * time.Millisecond) // Both followers receive the entries.
 		c.kill(corrupt)
 		c.kill(dead)
 		corruptEntryOf("desk-2")(c, c.site.(*Simulated).machines[corrupt.name].disk)
@@ -439,6 +440,7 @@ func TestCorruptLog_AndALostDiskKeepEveryDisk(t *testing.T) {
 	scenario(t, Incident{Voters: 3}, func(c *cluster) {
 		lost, corrupt := c.machines[0], c.machines[1]
 		c.writeItems(lost, "desk", 3)
+		pass(100 * time.Millisecond) // Both followers receive the entries.
 		c.kill(corrupt)
 		c.kill(lost)
 		corruptEntryOf("desk-2")(c, c.site.(*Simulated).machines[corrupt.name].disk)
