@@ -58,7 +58,7 @@ func TestGuide_FollowsTheVerdictToItsEnd(t *testing.T) {
 	d.see(joining)
 	d.shows(t, "!is complete")
 	d.see(scenes.Status(scenes.Members(3), 3))
-	d.shows(t, "start us-west, ap-south empty", "The runbook is complete")
+	d.shows(t, "add us-west, ap-south again, empty", "The runbook is complete")
 	d.press("esc", "esc")
 	d.shows(t, "!runbook")
 }
