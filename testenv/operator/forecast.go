@@ -98,11 +98,15 @@ func (p *linkPlay) settled() kit.Judged {
 // checkUnchanged fails if a command that says that nothing has changed has moved the leadership, or changed a role. term
 // is the highest one on any member just before the command; a status could come from a deposed leader.
 func (p *linkPlay) checkUnchanged(before kit.Judged, term int, said string) {
+	// A flapping link causes elections. A leader also hands over before it is removed, and its successor, which measures the
+	// links anew, may refuse; the command then has to say so.
+	keepsTerm := !p.in.has(Flapping) && !strings.Contains(said, "partially applied: leadership has moved")
+
 	shape := func(s kit.Judged, term int) (text string) {
 		for _, r := range s.Regions {
 			text += fmt.Sprint(r.Name, " is a ", r.Role, "; ")
 		}
-		if !p.in.has(Flapping) { // Its failures cause elections.
+		if keepsTerm {
 			text += fmt.Sprint("term ", term)
 		}
 		return text

@@ -58,8 +58,9 @@ type linkPlay struct {
 // forecast. Fault-free runs are counted in quiet.
 func PlayLinks(t *testing.T, site Site, in LinkIncident, quiet *QuietRuns) {
 	t.Log(in)
-	if limited, ok := site.(interface{ LimitClients() }); ok && in.IdleClients {
-		limited.LimitClients()
+	connectionLimit := mostClients
+	if limited, ok := site.(interface{ LimitClients() int }); ok && in.IdleClients {
+		connectionLimit = limited.LimitClients()
 	}
 
 	p := &linkPlay{cluster: newCluster(t, site, in.Incident), in: in}
@@ -71,7 +72,7 @@ func PlayLinks(t *testing.T, site Site, in LinkIncident, quiet *QuietRuns) {
 		site.SetLookupTime(slowLookupTime)
 	}
 	if in.IdleClients {
-		p.holdConnections(p.machines[0])
+		p.holdConnections(p.machines[0], connectionLimit)
 	}
 
 	load := lightTraffic
@@ -121,9 +122,9 @@ func (p *linkPlay) repair() {
 	p.until("a write", func() bool { return p.ledger.write(replicated) })
 }
 
-// holdConnections opens more connections to a member than it accepts, and leaves them idle after one request each.
-func (c *cluster) holdConnections(m *machine) {
-	for range mostClients + 20 {
+// holdConnections opens more than limit connections to a member, and leaves them idle after one request each.
+func (c *cluster) holdConnections(m *machine, limit int) {
+	for range limit + 20 {
 		transport := c.transport(c.dial)
 		c.t.Cleanup(transport.CloseIdleConnections)
 		c.exchange(c.t.Context(), transport, http.MethodGet, c.url(m)+"/healthz", nil)

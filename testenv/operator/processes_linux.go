@@ -36,7 +36,7 @@ type Processes struct {
 	programs Programs
 	network  network
 	machines map[string]*realMachine
-	// fewClients makes the members that start from now on accept only mostClients.
+	// fewClients makes the members that start from now on accept only mostProcessClients.
 	fewClients bool
 }
 
@@ -106,8 +106,15 @@ func (p *Processes) Dial(ctx context.Context, network, addr string) (net.Conn, e
 	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
-// LimitClients gives members started from now on the same connection limit as on a simulated site.
-func (p *Processes) LimitClients() { p.fewClients = true }
+// mostProcessClients replaces mostClients for processes, whose connection limit is half of their file descriptors. The other
+// half has to hold the tables of an import.
+const mostProcessClients = 1000
+
+// LimitClients lowers the connection limit of the members that start from now on, and returns it.
+func (p *Processes) LimitClients() int {
+	p.fewClients = true
+	return mostProcessClients
+}
 
 // Start implements Site. It returns when the member responds, or its process has ended.
 func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
@@ -116,7 +123,7 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 	// for a large snapshot.
 	files := 4096
 	if p.fewClients {
-		files = 2 * mostClients
+		files = 2 * mostProcessClients
 	}
 	args := append(p.network.launcher(flags.Name), "prlimit", fmt.Sprint("--nofile=", files))
 	cmd := exec.Command(args[0], args[1:]...)
