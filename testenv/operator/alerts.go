@@ -76,6 +76,12 @@ func observe(pages map[string]string, before, after kit.Judged) []observation {
 		delete(fires, "unreachable")
 	}
 
+	// The same goes for its slow disk.
+	isUnscrapedAndUnwell := func(r api.Region) bool { return isUnscraped(r) && isUnwell(r) }
+	if fires["slow_member"] && slices.ContainsFunc(after.Regions, isUnscrapedAndUnwell) {
+		delete(fires, "slow_member")
+	}
+
 	whole := observation{"all members", pages, fires}
 	if after.Leader == nil || pages[*after.Leader] == "" || !hasFollower(after, pages) {
 		return []observation{whole}
