@@ -134,6 +134,10 @@ func (p *Processes) Start(flags config.Flags, skew time.Duration) error {
 		cmd.Env = append(os.Environ(), "CLOCK_SKEW="+skew.String())
 	}
 	cmd.Env = append(cmd.Environ(), api.EnvThrottleFile+"="+m.throttleFile)
+
+	// Otherwise the Go runtime rereads its CPU quota with pread every second, and setReadsHang would hang its scheduler too.
+	cmd.Env = append(cmd.Env, "GODEBUG=updatemaxprocs=0")
+
 	cmd.Args = append(cmd.Args, "serve", "--config", flags.Config, "--name", flags.Name, "--data-dir", m.dir, "--grpc", m.behind, "--metrics", flags.Metrics)
 	if flags.NonVoter {
 		cmd.Args = append(cmd.Args, "--non-voter", "--advertise-http", flags.AdvertiseHTTP, "--advertise-grpc", flags.AdvertiseGRPC)
