@@ -58,12 +58,18 @@ func (c *CatchUp) Gains() bool { return c.Advances() && c.Phase == CatchUpLog }
 // saturate the member's link. c may be nil.
 func (c *CatchUp) Transfers() bool { return c.Advances() && c.Phase != CatchUpRequest }
 
+// HasJustArrived reports whether the member has applied everything, but the catch-up has not ended yet. The leader may still
+// be timing its last batch. c may be nil.
+func (c *CatchUp) HasJustArrived() bool {
+	return c != nil && c.Condition == CatchUpFollowing && c.Left() == 0
+}
+
 // Explains reports whether the catch-up accounts for the member being slow or stuck as p describes. c may be
 // nil.
 func (c *CatchUp) Explains(p MemberProgress) bool {
 	switch p.Stage {
 	case StageReplicate:
-		return c.Transfers()
+		return c.Transfers() || c.HasJustArrived()
 	case StageForward: // A busy link delays forwarded writes, but does not stop them.
 		return c.Transfers() && p.Condition == ConditionSlow
 	case StageSync: // The same goes for a busy disk.

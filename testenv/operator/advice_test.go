@@ -60,7 +60,7 @@ func (s *slowSite) watchCatchUp(m *machine, index uint64) {
 		steady := advice == "catching_up["+m.name+"]" || finishes
 		looksSick := state == api.ConditionStuck || state == api.ConditionSlow || doctor.Conditions(&status.Status)[i] > doctor.Reseeding
 		if !steady || looksSick || len(status.Blamed) > 0 {
-			s.t.Errorf("want only the advice to wait; blamed: %v, catch-up: %+v", status.Blamed, row.CatchUp)
+			s.t.Errorf("want only the advice to wait; blamed: %v for %+v, catch-up: %+v", status.Blamed, status.BadLinks, row.CatchUp)
 		}
 		return false
 	})

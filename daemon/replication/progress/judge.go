@@ -54,7 +54,9 @@ func (m Member) reports() bool { return m.measures() && !m.Silent }
 
 // fillsLinks reports whether m is a voter whose catch-up may saturate its links. Their latency then says
 // nothing about the members at the other end.
-func (m Member) fillsLinks() bool { return m.Voter && m.tells() && m.Measured.CatchUp.Transfers() }
+func (m Member) fillsLinks() bool {
+	return m.Voter && m.tells() && (m.Measured.CatchUp.Transfers() || m.Measured.CatchUp.HasJustArrived())
+}
 
 // Well returns a healthy assessment, which is the default for a member with no measurements.
 func Well() api.MemberProgress {
