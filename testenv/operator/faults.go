@@ -93,7 +93,12 @@ func faults() []fault {
 			if c.othersHaveData(m) {
 				c.kill(m)
 				c.site.Wipe(m.name)
-				m.wiped, m.filled, m.spent = true, false, false
+				m.wiped = true
+
+				// The new disk is empty, however full the old one was.
+				m.filled = false
+				m.spent = false
+
 				if !c.mayBeCalled(m) { // Then only the setting that doctor recommends prevents a second cluster.
 					m.clusterID = c.id
 				}

@@ -20,7 +20,7 @@ import (
 )
 
 // claim checks that the snapshot's cluster may save to store, and prepares saver to make its backup the newest.
-// accept is as in follow.Options.
+// If the cluster's log has forked from the store's, it records that in the store. accept is as in follow.Options.
 func claim(ctx context.Context, members *client.Client, store backup.Store, s api.Snapshot, saver *backup.Saver, accept func(string, []backup.Backup) error) error {
 	c, err := backup.Scan(ctx, store)
 	if err != nil {
@@ -37,6 +37,7 @@ func claim(ctx context.Context, members *client.Client, store backup.Store, s ap
 
 	saver.Supersedes = c.Takeover(s)
 
+	// Only a backup of the same history can show a fork. One without Until is too old to be compared.
 	sharesLog := func(b backup.Backup) bool { return b.History == s.History && !b.Until.IsZero() }
 	if !slices.ContainsFunc(c.Backups, sharesLog) {
 		return nil
