@@ -44,13 +44,14 @@ func (c *cluster) runThrough(ctx context.Context, m *machine, network http.Round
 
 // followInto archives the log to store through c's first machine, until stop is called.
 // The follower reaches no other machine.
-func (c *cluster) followInto(store string) (stop func()) {
+func (c *cluster) followInto(store string, flags ...string) (stop func()) {
 	first := c.machines[0]
 	network := oneSide{c.web, c.url(first)}
 
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var follower sync.WaitGroup
-	follower.Go(func() { c.runThrough(ctx, first, network, "backup", "follow", store) })
+	args := append([]string{"backup", "follow", store}, flags...)
+	follower.Go(func() { c.runThrough(ctx, first, network, args...) })
 	return func() {
 		cancel()
 		follower.Wait()

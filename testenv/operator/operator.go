@@ -244,7 +244,7 @@ func (c *cluster) checkSpare(s kit.Judged) {
 		c.kill(c.named(name))
 	}
 	works := within(settleTime, time.Second, func() bool { return c.ledger.write(replicated) && c.ledger.shardsServe() })
-	if !works && !c.deletionStruckSince(s) {
+	if !works && !c.latentFaultStruckSince(s) {
 		c.fail("the verdict says can lose %d, and without %v writes or shards have stopped", s.Verdict.CanLose, victims)
 	}
 	for _, name := range victims {
@@ -253,12 +253,19 @@ func (c *cluster) checkSpare(s kit.Judged) {
 	c.settle()
 }
 
-// deletionStruckSince reports whether a member has been quarantined since s because its directory was deleted. It works with
-// its open files until it needs a new one, so no verdict can foresee that.
-func (c *cluster) deletionStruckSince(s kit.Judged) bool {
+// latentFaultStruckSince reports whether a fault that had no effect at the time of s has since stopped a member. No verdict can
+// foresee that: a member whose directory was deleted works until it needs a new file, and one whose reads hang works until it
+// misses its cache.
+func (c *cluster) latentFaultStruckSince(s kit.Judged) bool {
+	isStruck := func(r api.Region) bool {
+		m := c.named(r.Name)
+		isStuck := r.Progress != nil && r.Progress.Condition == api.ConditionStuck
+		return m.deleted && r.Quarantine != nil || m.sickness == ReadsHang && isStuck
+	}
+
 	return slices.ContainsFunc(c.status().Regions, func(now api.Region) bool {
-		wasSound := slices.ContainsFunc(s.Regions, func(was api.Region) bool { return was.ID == now.ID && was.Quarantine == nil })
-		return wasSound && now.Quarantine != nil && c.named(now.Name).deleted
+		wasSound := slices.ContainsFunc(s.Regions, func(was api.Region) bool { return was.ID == now.ID && !isStruck(was) })
+		return wasSound && isStruck(now)
 	})
 }
 
