@@ -119,7 +119,11 @@ func (l *Leadership) Run(ctx context.Context) {
 			pulse.Took()
 			pace := checkEvery
 			if o := l.Leads(); o != nil {
-				if l.opts.Space.Now().Full || !o.Replica.Status().UnsyncedSince.IsZero() {
+				isAppending := !o.Replica.Status().UnsyncedSince.IsZero()
+
+				// A leader that is short of CPU runs only now and then, so a late check costs its clients a whole stall.
+				isTransferNear := l.spell.term != 0 && now.Sub(l.spell.began) >= lateFor
+				if l.opts.Space.Now().Full || isAppending || isTransferNear {
 					pace = checkBusy
 				}
 				if !now.Before(again) && l.Check(ctx) {

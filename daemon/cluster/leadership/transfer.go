@@ -11,7 +11,7 @@ import (
 // one.
 const (
 	checkEvery = time.Second
-	checkBusy  = 200 * time.Millisecond // while an append is under way, or the disk is full
+	checkBusy  = 200 * time.Millisecond // while an append is under way, the disk is full, or the leader stays unhealthy
 	checkAgain = 2 * time.Second
 )
 
