@@ -47,6 +47,7 @@ func (x *crossing) joinCommand(isNonVoter, hasFirewall bool) *command {
 	m := x.addMachine()
 	m.votes = !isNonVoter
 	m.awaitsJoin = true
+	m.unadmitted = true
 	x.mustStart(m)
 
 	c := newCommand("join", "--name", m.name, "--yes", "--timeout", "40s")
@@ -329,8 +330,7 @@ func (x *crossing) splitVoters(r *rand.Rand) (majority, minority []*machine) {
 	quorum := len(voters)/2 + 1
 	majority, minority = voters[:quorum], voters[quorum:]
 
-	hasData := func(m *machine) bool { return !m.wiped && !m.gone }
-	if !slices.ContainsFunc(minority, hasData) {
+	if !slices.ContainsFunc(minority, (*machine).hasData) {
 		return nil, nil
 	}
 	return majority, minority

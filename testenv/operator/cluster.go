@@ -59,6 +59,7 @@ type machine struct {
 	seeded          bool   // it starts with seeds although it is declared, because no member has its address
 	queueGivenUp    bool   // the operator has accepted the loss of its queued writes
 	awaitsJoin      bool   // it starts without seeds, and waits for tidalctl join
+	unadmitted      bool   // it is new, and the cluster has not admitted it yet
 	clusterID       string // its cluster_id setting
 }
 

@@ -259,6 +259,7 @@ func (x *crossing) trackMembers() {
 			}
 		}
 
+		m.unadmitted = m.unadmitted && !isListed
 		x.members[m.name] = x.members[m.name] || isListed
 		if x.members[m.name] && !m.removed {
 			v.names = append(v.names, m.name)

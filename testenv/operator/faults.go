@@ -256,14 +256,17 @@ func (c *cluster) connected() bool {
 
 // othersHaveData reports whether the cluster would survive losing m's disk without needing a backup.
 func (c *cluster) othersHaveData(m *machine) bool {
-	return slices.ContainsFunc(c.machines, func(other *machine) bool { return other != m && !other.gone && !other.wiped })
+	return slices.ContainsFunc(c.machines, func(other *machine) bool { return other != m && other.hasData() })
 }
+
+// hasData reports whether m has a copy of the cluster's data that can be used again.
+func (m *machine) hasData() bool { return !m.gone && !m.wiped && !m.unadmitted }
 
 // mayBeCalled reports whether a member with data can connect to m.
 func (c *cluster) mayBeCalled(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(o *machine) bool {
 		keyAccepted := o.wrongKey == m.wrongKey && !m.oldKey
-		return c.runs(o) && !o.removed && !o.wiped && keyAccepted && !c.cuts[[2]*machine{o, m}]
+		return c.runs(o) && !o.removed && !o.wiped && !o.unadmitted && keyAccepted && !c.cuts[[2]*machine{o, m}]
 	})
 }
 
