@@ -77,7 +77,7 @@ type forkedStore struct {
 // fork returns the path of the store, and the flags that a command needs to write to it.
 func (f forkedStore) fork(c *cluster) (store string, flags []string) {
 	if f.isEncrypted {
-		identity, err := age.GenerateX25519Identity()
+		identity, err := age.GenerateHybridIdentity()
 		if err != nil {
 			c.t.Fatal(err)
 		}

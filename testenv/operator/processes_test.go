@@ -45,6 +45,14 @@ func TestSoak_SickProcessSlowsNoOther(t *testing.T) {
 	}
 }
 
+// parallelUnlessHeavy gives an incident with heavy traffic the machine to itself. Several of them saturate two processors, and
+// the resulting write latency would be blamed on the links.
+func parallelUnlessHeavy(t *testing.T, in LinkIncident) {
+	if !in.Heavy {
+		t.Parallel()
+	}
+}
+
 func TestSoak_LinksInNamespaces(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		in := DrawLinks(seed)
@@ -57,7 +65,7 @@ func TestSoak_LinksInNamespaces(t *testing.T) {
 		}
 
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
+			parallelUnlessHeavy(t, in)
 			InNamespaces(t, func(site Site) { PlayLinks(t, site, in, &QuietRuns{}) })
 		})
 	}
@@ -70,9 +78,10 @@ func TestSoak_LinksOverDistances(t *testing.T) {
 
 	programs := Programs{Tidald: testenv.Tidald(t)}
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		in := DrawLinks(seed)
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			PlayLinks(t, NewProcesses(t, programs), DrawLinks(seed), &quiet)
+			parallelUnlessHeavy(t, in)
+			PlayLinks(t, NewProcesses(t, programs), in, &quiet)
 		})
 	}
 }
