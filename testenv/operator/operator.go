@@ -257,15 +257,15 @@ func (c *cluster) checkSpare(s kit.Judged) {
 // foresee that: a member whose directory was deleted works until it needs a new file, and one whose reads hang works until it
 // misses its cache.
 func (c *cluster) latentFaultStruckSince(s kit.Judged) bool {
-	isStruck := func(r api.Region) bool {
+	isDisabled := func(r api.Region) bool {
 		m := c.named(r.Name)
 		isStuck := r.Progress != nil && r.Progress.Condition == api.ConditionStuck
 		return m.deleted && r.Quarantine != nil || m.sickness == ReadsHang && isStuck
 	}
 
 	return slices.ContainsFunc(c.status().Regions, func(now api.Region) bool {
-		wasSound := slices.ContainsFunc(s.Regions, func(was api.Region) bool { return was.ID == now.ID && !isStruck(was) })
-		return wasSound && isStruck(now)
+		wasSound := slices.ContainsFunc(s.Regions, func(was api.Region) bool { return was.ID == now.ID && !isDisabled(was) })
+		return wasSound && isDisabled(now)
 	})
 }
 

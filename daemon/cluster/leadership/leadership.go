@@ -122,8 +122,8 @@ func (l *Leadership) Run(ctx context.Context) {
 				isAppending := !o.Replica.Status().UnsyncedSince.IsZero()
 
 				// A leader that is short of CPU runs only now and then, so a late check costs its clients a whole stall.
-				isTransferNear := l.spell.term != 0 && now.Sub(l.spell.began) >= lateFor
-				if l.opts.Space.Now().Full || isAppending || isTransferNear {
+				staysUnhealthy := l.spell.term != 0 && now.Sub(l.spell.began) >= lateFor
+				if l.opts.Space.Now().Full || isAppending || staysUnhealthy {
 					pace = checkBusy
 				}
 				if !now.Before(again) && l.Check(ctx) {
